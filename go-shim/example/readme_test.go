@@ -70,7 +70,7 @@ func TestDocumentedCodeCommits(t *testing.T) {
 	runDocumentedServer(t, dir, certificates, address, false)
 }
 
-// docs/service.md shows the lines that import a database.
+// docs/reference/migrating.md shows the lines that import a database.
 func TestDocumentedImportIsAccepted(t *testing.T) {
 	check, dir, address, state, size := checker(t), t.TempDir(), "a:7001", strings.NewReader("rows"), int64(4)
 
@@ -184,7 +184,7 @@ func TestDocumentedRetryExecutesOnce(t *testing.T) {
 	config := cluster.Config{Dir: t.TempDir(), Address: "127.0.0.1:0", InsecurePlainText: true}
 
 	var server struct{ *cluster.Server } // set below, before the first command is submitted
-	sessions, err := rsm.New(&server, rsm.Config{Machine: &sequence{}, UniqueClientIDs: true})
+	sessions, err := rsm.New(&server, rsm.Config{Machine: &sequence{}})
 	check(err)
 	server.Server, err = cluster.Open(config, sessions)
 	check(err)

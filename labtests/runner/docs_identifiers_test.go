@@ -28,6 +28,7 @@ const metricPrefix = "pontoon_raft_"
 var foreignNames = []string{
 	"io_ordering.md",    // openraft's documentation
 	"RequiresMountsFor", // systemd
+	"CAP_CHOWN",         // Linux
 	"getpwuid_r",        // the C library
 	"minReadySeconds",   // Kubernetes
 	"OnDelete",          // Kubernetes
@@ -134,12 +135,13 @@ func TestDocumentsShowTestedCode(t *testing.T) {
 	root := root(t)
 	collapse := func(code string) string { return strings.Join(strings.Fields(code), " ") }
 	for page, program := range map[string]string{
-		"README.md":             "go-shim/example/readme_test.go",
-		"docs/service.md":       "go-shim/example/readme_test.go go-shim/example/counter/main.go",
-		"docs/node.md":          "go-shim/example/readme_test.go",
-		"docs/reference/tls.md": "go-shim/example/readme_test.go",
-		"docs/pontoon-kv.md":    "go-shim/pontoon-kv/testdata/clients/lock.py",
-		"docs/rust.md":          "rust/core/examples/three_nodes.rs",
+		"README.md":                   "go-shim/example/readme_test.go",
+		"docs/service.md":             "go-shim/example/readme_test.go go-shim/example/counter/main.go",
+		"docs/node.md":                "go-shim/example/readme_test.go",
+		"docs/reference/tls.md":       "go-shim/example/readme_test.go",
+		"docs/reference/migrating.md": "go-shim/example/readme_test.go",
+		"docs/pontoon-kv.md":          "go-shim/pontoon-kv/testdata/clients/lock.py",
+		"docs/rust.md":                "rust/core/examples/three_nodes.rs",
 	} {
 		source, excerpts := "", 0
 		for _, file := range strings.Fields(program) {
