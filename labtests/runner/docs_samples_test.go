@@ -108,7 +108,8 @@ func TestConsoleSamples(t *testing.T) {
 	hasSampleSeeds := runtime.GOARCH == sampleArch && strings.HasPrefix(runtime.Version(), sampleGo)
 	if !hasSampleSeeds && os.Getenv("CI") == "true" {
 		t.Fatalf("the samples show seeded runs of %s on %s, and cannot be compared with %s on %s: "+
-			"use that Go in CI, or change sampleGo and update the pages", sampleGo, sampleArch, runtime.Version(), runtime.GOARCH)
+			"use that Go in CI, or change sampleGo and update the pages",
+			sampleGo, sampleArch, runtime.Version(), runtime.GOARCH)
 	}
 	used := map[producer]bool{}
 	for _, page := range pages(t, root(t)) {
