@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"fmt"
 	"io"
@@ -134,10 +135,8 @@ func randomCommand(rng *rand.Rand, isRelative bool) []string {
 	return args
 }
 
-// TestRepliesMatchRedis sends the same seeded commands over two connections to pontoon-kv and to
-// redis-server. REDIS_SERVER selects the program, and PONTOON_SEEDS the number of sequences.
-func TestRepliesMatchRedis(t *testing.T) {
-	t.Parallel()
+// startRedis starts redis-server, and returns its address.
+func startRedis(t *testing.T) string {
 	program, at := tool(t, cmp.Or(os.Getenv("REDIS_SERVER"), "redis-server")), free(t)
 	host, port, _ := net.SplitHostPort(at)
 	server := exec.Command(program, "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir(), "--protected-mode", "no")
@@ -148,6 +147,14 @@ func TestRepliesMatchRedis(t *testing.T) {
 		server.Process.Kill()
 		server.Wait()
 	})
+	return at
+}
+
+// TestRepliesMatchRedis sends the same seeded commands over two connections to pontoon-kv and to
+// redis-server. REDIS_SERVER selects the program, and PONTOON_SEEDS the number of sequences.
+func TestRepliesMatchRedis(t *testing.T) {
+	t.Parallel()
+	at := startRedis(t)
 	own, seeds := alone(t, ""), uint64(16)
 	fmt.Sscan(os.Getenv("PONTOON_SEEDS"), &seeds)
 	for seed := range seeds {
@@ -179,6 +186,21 @@ func TestRepliesMatchRedis(t *testing.T) {
 			if replies[0] != replies[1] {
 				t.Errorf("seed %d:\n%s\nRedis replies %.200q", seed, strings.Join(history[max(0, len(history)-4):], "\n"), replies[1])
 				break
+			}
+		}
+	}
+}
+
+// Transactions are left out, because older versions of Redis queue no command at all at the limit.
+func TestSameCommandsAsInRedisAreRejectedAtTheMemoryLimit(t *testing.T) {
+	t.Parallel()
+	redis, rng := connect(t, startRedis(t)), rand.New(rand.NewPCG(0, 0))
+	redis.expect("CONFIG SET maxmemory 1", "+OK")
+	for range 3000 {
+		args := randomCommand(rng, rng.IntN(2) == 0)
+		if c, _ := resolve(bytes.Split([]byte(strings.Join(args, "\t")), []byte("\t"))); c != nil && c.run != nil {
+			if got := redis.call(args...); (got == oom) != c.has(addsData) {
+				t.Fatalf("%.30q: Redis replies %.100q", args, got)
 			}
 		}
 	}

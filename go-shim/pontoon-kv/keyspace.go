@@ -37,6 +37,7 @@ type keyspace struct {
 	head     int   // the segment that takes new records
 	sparse   []int // segments that may need compaction
 	count    int
+	bytes    int // the sum of footprint over all keys
 	expiryBound
 }
 
@@ -106,6 +107,17 @@ func owned(key, data []byte) []byte {
 	return data
 }
 
+// footprint estimates the memory of a key. It leaves out garbage, so it is the same on every server, and
+// each deletion lowers the sum.
+func footprint(key []byte, v value) int {
+	const slotOverhead, segmentOverhead = 16, 64
+	size := len(key) + len(v.data)
+	if size > inlineMax {
+		size += segmentOverhead
+	}
+	return size + slotOverhead
+}
+
 // put sets a key. It copies a small value and keeps a large one.
 func (k *keyspace) put(key []byte, v value) {
 	s, at, tag, ok := k.find(key)
@@ -119,6 +131,7 @@ func (k *keyspace) put(key []byte, v value) {
 		k.count++
 	}
 	s.slots[at] = tag | k.write(key, v)
+	k.bytes += footprint(key, v)
 	s.noteExpiry(v.expires)
 	k.noteExpiry(v.expires)
 	k.compact()
@@ -194,7 +207,8 @@ func (k *keyspace) add(s segment) (id int) {
 
 // release counts a slot's record as garbage.
 func (k *keyspace) release(slot uint64) {
-	_, _, size := k.record(slot)
+	key, v, size := k.record(slot)
+	k.bytes -= footprint(key, v)
 	id := int(slot & addressMask >> offsetBits)
 	k.segments[id].live -= size
 	k.sparse = append(k.sparse, id)
