@@ -28,6 +28,7 @@ pub enum Error {
     },
     /// The operating system failed to read or write. After a failed write it is unknown what is
     /// durable, so every later call fails too, and all Raft servers that use this store must stop.
+    /// A lack of file descriptors is not a failed write: see [`Store::save`](crate::Store::save).
     Io {
         /// The operation that failed.
         doing: &'static str,
@@ -48,7 +49,25 @@ pub enum Error {
     },
 }
 
+/// What [`Error::Io`] was doing if, and only if, it reports a lack of file descriptors.
+const GETTING_DESCRIPTOR: &str = "get a file descriptor for";
+/// `ENFILE` and `EMFILE`, which have these numbers on every Unix.
+const DESCRIPTOR_ERRORS: [i32; 2] = [23, 24];
+
 impl Error {
+    /// Like [`io`](Error::io), for an operation that begins by opening a file or a directory.
+    pub(crate) fn opening(doing: &'static str, file: String) -> impl FnOnce(io::Error) -> Error {
+        move |error| match error.raw_os_error() {
+            Some(code) if DESCRIPTOR_ERRORS.contains(&code) => Error::io(GETTING_DESCRIPTOR, file)(error),
+            _ => Error::io(doing, file)(error),
+        }
+    }
+
+    /// Whether an operation could not begin, for lack of file descriptors.
+    pub(crate) fn lacks_descriptor(&self) -> bool {
+        matches!(self, Error::Io { doing, .. } if *doing == GETTING_DESCRIPTOR)
+    }
+
     pub(crate) fn io(doing: &'static str, file: String) -> impl FnOnce(io::Error) -> Error {
         move |error| Error::Io {
             doing,

@@ -4,6 +4,7 @@ mod access;
 mod bit_errors;
 mod crashes;
 mod damage;
+mod descriptors;
 mod failures;
 mod fixtures;
 mod kit;
