@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gomodule/redigo/redis"
+	"pontoon.dev/go-shim/internal/descriptors"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 )
@@ -34,7 +36,7 @@ func (s *server) unblockMembers(o *options, plan move) {
 		for _, old := range plan.vacated {
 			stillRuns, runsTwice := s.findOriginal(o, old)
 			if runsTwice {
-				o.markCopy()
+				o.markCopy(descriptors.NewWaiter(s.node.Done()))
 				slog.Warn(copyWarning, "original", old.Address)
 				return
 			}
@@ -81,11 +83,14 @@ func isListening(at string) bool {
 }
 
 // markCopy keeps the members blocked after a restart, when the original may be down.
-func (o *options) markCopy() {
-	lines, err := os.ReadFile(o.moveFile())
-	if err == nil {
-		err = o.writeMoveFile(append(strings.Fields(string(lines)), copyMark))
-	}
+func (o *options) markCopy(waiter *descriptors.Waiter) {
+	err := waiter.Retry(context.Background(), func() error {
+		lines, err := os.ReadFile(o.moveFile())
+		if err != nil {
+			return err
+		}
+		return o.writeMoveFile(append(strings.Fields(string(lines)), copyMark))
+	})
 	if err != nil && !errors.Is(err, os.ErrNotExist) { // a server that moves alone has no such file
 		slog.Warn("pontoon-kv: cannot record that this directory is a copy", "reason", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"pontoon.dev/go-shim/internal/descriptors"
 	"pontoon.dev/go-shim/internal/snapdir"
 	"pontoon.dev/go-shim/internal/volume"
 )
@@ -67,7 +68,9 @@ func openChecked(dir string, encoded []byte) (*checked, error) {
 		return nil, errForm
 	}
 	file, err := os.Open(filepath.Join(dir, ref.Name))
-	if err != nil {
+	if descriptors.IsShortage(err) {
+		return nil, fmt.Errorf("raft: %w", err)
+	} else if err != nil {
 		return nil, fmt.Errorf("%w: the log refers to a snapshot that is not there: %w: restore the file; %s", ErrCorrupt, err, remedy)
 	}
 	return &checked{file: file, digest: sha256.New(), ref: ref}, nil

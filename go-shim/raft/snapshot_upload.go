@@ -88,7 +88,7 @@ func (n *Node) OpenSnapshot(name string, offset int64) (io.ReadCloser, error) {
 		return nil, &os.PathError{Op: "open", Path: name, Err: os.ErrNotExist}
 	}
 	n.verifySnapshotSoon(name, offset > 0)
-	file, err := os.Open(n.files.Join(name))
+	file, err := os.Open(n.files.Join(name)) // without a descriptor, the other server asks again
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"sync/atomic"
 
+	"pontoon.dev/go-shim/internal/descriptors"
 	"pontoon.dev/go-shim/internal/volume"
 )
 
@@ -31,8 +32,10 @@ func (d *Download) Received() uint64 { return d.received.Load() }
 // the source fails, the bytes so far are kept. If the disk fails or the file is corrupt, they are
 // removed. Calls of Run must not overlap.
 func (d *Download) Run(ctx context.Context, open func(offset int64) (io.ReadCloser, error)) error {
-	if d.dir.Verify(ctx, d.Ref.Name) == nil {
-		return SyncDir(d.dir.Path) // the process that renamed it may have crashed before this
+	if err := d.dir.Verify(ctx, d.Ref.Name); err == nil {
+		return d.dir.sync(ctx) // the process that renamed it may have crashed before this
+	} else if descriptors.IsShortage(err) {
+		return err // the file may be intact
 	} else if err := context.Cause(ctx); err != nil {
 		return err
 	}
