@@ -37,6 +37,7 @@ mod probe;
 mod reads;
 mod recovery;
 mod removal;
+mod replace_disk;
 mod replication;
 mod request_vote;
 mod restored;

@@ -5,7 +5,9 @@
 
 #include "check.h"
 
+#ifndef SERVERS
 #define SERVERS 3
+#endif
 #define LOG_MAX 4096
 
 typedef struct Slot {
