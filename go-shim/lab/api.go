@@ -1,6 +1,12 @@
 package lab
 
-import "io"
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"pontoon.dev/go-shim/lab/internal/command"
+)
 
 // ApplyMsg is a message from Raft to the service: a committed command, or a snapshot that replaces
 // everything up to SnapshotIndex.
@@ -104,4 +110,28 @@ type Options struct {
 	// 2021. The server then passes them its own memory, which avoids one copy of the state in each
 	// save. With a persister that keeps the slices, this corrupts the state or crashes the process.
 	PersisterCopies bool
+}
+
+func (o *Options) validate() error {
+	switch {
+	case o.Persister == nil:
+		return errors.New("Options.Persister is nil")
+	case o.Call == nil || o.Deliver == nil:
+		return errors.New("Options.Call or Options.Deliver is nil")
+	case o.Me < 0 || o.Me >= o.Servers:
+		return fmt.Errorf("Options.Me is %d, it must be from 0 to Servers-1 (%d)", o.Me, o.Servers-1)
+	}
+	return nil
+}
+
+// newCodec returns a codec that uses the lab's encoder and decoder.
+func newCodec(o Options) *command.Codec {
+	options := command.Options{OneProcess: o.OneProcess}
+	if o.NewEncoder != nil {
+		options.NewEncoder = func(w io.Writer) command.Encoder { return o.NewEncoder(w) }
+	}
+	if o.NewDecoder != nil {
+		options.NewDecoder = func(r io.Reader) command.Decoder { return o.NewDecoder(r) }
+	}
+	return command.NewCodec(options)
 }

@@ -4,9 +4,32 @@ package lab
 
 import (
 	"bytes"
+	"encoding/gob"
 	"reflect"
 	"testing"
 )
+
+// Commands as services have them.
+type (
+	op struct {
+		Key   string
+		Value []byte
+	}
+	envelope   struct{ Req any }
+	kvOp       struct{ Key string }
+	withHidden struct{ Shown, hidden int }
+	asking     struct {
+		Key  string
+		Done chan string
+	}
+	stranger struct{ X int } // not registered
+)
+
+func init() {
+	for _, value := range []any{op{}, &envelope{}, kvOp{}, withHidden{}, asking{}} {
+		gob.Register(value)
+	}
+}
 
 func TestCommandsReachEveryServer(t *testing.T) {
 	onSite(t, 3, func(s *site) {

@@ -52,6 +52,13 @@
 //
 // # Goroutines
 //
-// A server runs the goroutines of Pontoon's package raft, one of which calls Options.Deliver. Each
-// outgoing RPC has one more goroutine, until Options.Call returns.
+// [Make] connects a node of Pontoon's package raft to the lab. A command then passes four goroutines:
+//
+//   - The caller of [Raft.Start] encodes it, and appends it to the log in memory (raft.go).
+//   - The node's writer saves the log to the persister (storage.go), and only then sends it. On a
+//     follower, the goroutine that runs [Raft.Step] usually saves it, before it replies.
+//   - One goroutine for each RPC calls Options.Call, and passes the reply to the node (network.go).
+//   - The node's applier decodes the committed command, and calls Options.Deliver (delivery.go).
+//
+// host.go offers the same parts to other implementations of Raft.
 package lab

@@ -115,15 +115,16 @@ func TestKillWaitsForTheDelivery(t *testing.T) {
 }
 
 // Once Kill has begun, what has not begun does not begin.
-func TestDeadHost(t *testing.T) {
-	h := &host{
-		done:    make(chan struct{}),
-		deliver: func(ApplyMsg, <-chan struct{}) bool { t.Error("a delivery"); return true },
-		call:    func(int, string, []byte, *[]byte) bool { t.Error("an RPC"); return false },
-	}
-	h.kill()
-	h.hand(ApplyMsg{})
-	h.rpc(1, nil, func([]byte, error) { t.Error("an answer") })
+func TestKilledServerNeitherDeliversNorCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		killed := newKillSignal()
+		d := newDelivery(Options{Deliver: func(ApplyMsg, <-chan struct{}) bool { t.Error("a delivery"); return true }}, nil, killed)
+		n := &network{killed: killed, call: func(int, string, []byte, *[]byte) bool { t.Error("a call"); return false }}
+		killed.set()
+		d.send(ApplyMsg{})
+		n.Send(1, nil, func([]byte, error) { t.Error("a result") })
+		synctest.Wait()
+	})
 }
 
 // The receiver may kill, snapshot and start, with a lock that everybody else
@@ -279,8 +280,8 @@ func TestStartPanics(t *testing.T) {
 func TestDeliveryPanics(t *testing.T) {
 	type local struct{ X int }
 	gob.RegisterName("known-name", local{})
-	h := &host{codec: newCodec(Options{}), done: make(chan struct{})}
-	encoded, err := h.codec.encode(local{5})
+	h := newDelivery(Options{}, newCodec(Options{}), newKillSignal())
+	encoded, err := h.codec.Encode(local{5})
 	if err != nil {
 		t.Fatal(err)
 	}

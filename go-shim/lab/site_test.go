@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"pontoon.dev/go-shim/lab/internal/persist"
 )
 
 // The tests with servers run in bubbles of virtual time, in which a goroutine
@@ -177,7 +179,7 @@ func (s *site) carry(from, life, to int, args []byte, reply *[]byte) bool {
 // serve boots a server with a service that checks what it is given.
 func (s *site) serve(me int) *Raft {
 	// Of a snapshot that was lost the service of that harness keeps the contents.
-	_, snapshot := resolveKept(s.disks[me].ReadRaftState(), s.disks[me].ReadSnapshot())
+	_, snapshot := persist.Load(s.disks[me])
 	rf := s.boot(me)
 	channel := s.channels[me]
 	if len(snapshot) > 0 {

@@ -261,7 +261,7 @@ func TestDescribe(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		rf.Kill()
 	})
-	request, ok := trace.Describe(step, requests[0], false)
+	request, ok := trace.Describe(stepMethod, requests[0], false)
 	want := trace.Message{Type: trace.RequestVote, Known: true, Term: 1}
 	if !ok || request != want {
 		t.Errorf("got %+v, %v", request, ok)
@@ -275,7 +275,7 @@ func TestDescribe(t *testing.T) {
 		defer other.Kill()
 		other.Step(requests[0], &reply)
 	})
-	if m, ok := trace.Describe(step, reply, true); !ok || m != (trace.Message{Type: trace.RequestVote, Known: true, Term: 1, OK: true}) {
+	if m, ok := trace.Describe(stepMethod, reply, true); !ok || m != (trace.Message{Type: trace.RequestVote, Known: true, Term: 1, OK: true}) {
 		t.Errorf("got %+v, %v", m, ok)
 	}
 	for name, c := range map[string]struct {
@@ -284,10 +284,10 @@ func TestDescribe(t *testing.T) {
 		reply  bool
 	}{
 		"another method":       {"KVServer.Get", requests[0], false},
-		"a reply as a request": {step, reply, false},
-		"a request as a reply": {step, requests[0], true},
-		"nothing":              {step, nil, true},
-		"cut short":            {step, requests[0][:3], false},
+		"a reply as a request": {stepMethod, reply, false},
+		"a request as a reply": {stepMethod, requests[0], true},
+		"nothing":              {stepMethod, nil, true},
+		"cut short":            {stepMethod, requests[0][:3], false},
 	} {
 		if m, ok := trace.Describe(c.method, c.data, c.reply); ok {
 			t.Errorf("%s: %+v", name, m)

@@ -1,6 +1,6 @@
 //go:build go1.25
 
-package lab
+package command
 
 import (
 	"bytes"
@@ -112,14 +112,14 @@ var commands = []interface{}{
 // nothing yet, and once more by each, after the bytes were overwritten.
 func TestCommandsKeepTypeAndValue(t *testing.T) {
 	for _, o := range []Options{{}, {OneProcess: true}} {
-		known := newCodec(o)
+		known := NewCodec(o)
 		for _, command := range commands {
-			for _, c := range []codec{known, newCodec(o), known} {
-				encoded, err := known.encode(command)
+			for _, c := range []*Codec{known, NewCodec(o), known} {
+				encoded, err := known.Encode(command)
 				if err != nil {
 					t.Fatalf("encode %T %v: %v", command, command, err)
 				}
-				decoded, err := c.decode(encoded)
+				decoded, err := c.Decode(encoded)
 				clear(encoded)
 				if err != nil || !reflect.DeepEqual(decoded, command) {
 					t.Errorf("%T %.50v came back as %T %.50v, %v", command, command, decoded, decoded, err)
@@ -130,7 +130,7 @@ func TestCommandsKeepTypeAndValue(t *testing.T) {
 }
 
 func TestUnencodableCommands(t *testing.T) {
-	c := newCodec(Options{})
+	c := NewCodec(Options{})
 	for _, test := range []struct {
 		command interface{}
 		want    string
@@ -144,7 +144,7 @@ func TestUnencodableCommands(t *testing.T) {
 		{func() {}, "gob"},
 		{(*op)(nil), "nil pointer"},
 	} {
-		if encoded, err := c.encode(test.command); err == nil || !strings.Contains(err.Error(), test.want) {
+		if encoded, err := c.Encode(test.command); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%T: %q, %v, want %q", test.command, encoded, err, test.want)
 		}
 	}
@@ -152,21 +152,21 @@ func TestUnencodableCommands(t *testing.T) {
 
 func TestDamagedCommands(t *testing.T) {
 	for _, o := range []Options{{}, {OneProcess: true}} {
-		c := newCodec(o)
+		c := NewCodec(o)
 		for _, command := range commands {
-			encoded, _ := c.encode(command)
+			encoded, _ := c.Encode(command)
 			for cut := range min(len(encoded), 500) {
-				decoded, err := c.decode(encoded[:cut])
+				decoded, err := c.Decode(encoded[:cut])
 				if err == nil && (cut == 0 || encoded[0] != asString && encoded[0] != asBytes) {
 					t.Errorf("%T cut to %d of %d bytes decodes to %v", command, cut, len(encoded), decoded)
 				}
 			}
-			if decoded, err := c.decode(encoded); err != nil || !reflect.DeepEqual(decoded, command) {
+			if decoded, err := c.Decode(encoded); err != nil || !reflect.DeepEqual(decoded, command) {
 				t.Errorf("after the damaged ones %T came back as %v, %v", command, decoded, err)
 			}
 		}
 		for _, b := range [][]byte{{asInt, 2, 2}, {asGob + 1}, {asGob, 200, 200, 200, 1}, {asGob, 0, 200, 1}} {
-			if decoded, err := c.decode(b); !errors.Is(err, errDamaged) {
+			if decoded, err := c.Decode(b); !errors.Is(err, errCorrupt) {
 				t.Errorf("%v decodes to %v, %v", b, decoded, err)
 			}
 		}
@@ -174,18 +174,18 @@ func TestDamagedCommands(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	c := newCodec(Options{})
+	c := NewCodec(Options{})
 	for _, command := range commands {
-		if encoded, err := c.encode(command); err == nil {
+		if encoded, err := c.Encode(command); err == nil {
 			f.Add(encoded)
 		}
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		command, err := c.decode(b)
+		command, err := c.Decode(b)
 		if err != nil {
 			return
 		}
-		if _, err := c.encode(command); err != nil && b[0] != asGob {
+		if _, err := c.Encode(command); err != nil && b[0] != asGob {
 			t.Errorf("%T was decoded and cannot be encoded: %v", command, err)
 		}
 	})
@@ -218,16 +218,16 @@ func (d countingDecoder) Decode(v interface{}) error {
 // The types of a command are described once to each decoder.
 func TestTheLabsCodecIsUsed(t *testing.T) {
 	encoded, decoded := 0, 0
-	c := newCodec(Options{
+	c := NewCodec(Options{
 		NewEncoder: func(w io.Writer) Encoder { return countingEncoder{gob.NewEncoder(w), &encoded} },
 		NewDecoder: func(r io.Reader) Decoder { return countingDecoder{gob.NewDecoder(r), &decoded} },
 	})
 	for _, command := range []interface{}{op{Key: "k"}, 5, op{Key: "l"}, op{}} {
-		b, err := c.encode(command)
+		b, err := c.Encode(command)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.decode(b); err != nil {
+		if _, err := c.Decode(b); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -239,12 +239,12 @@ func TestTheLabsCodecIsUsed(t *testing.T) {
 // A Raft in Go encodes its whole log in one stream, which describes each type
 // once: a command on its own is not to take more than it takes there.
 func TestCommandsAreCompact(t *testing.T) {
-	c := newCodec(Options{OneProcess: true})
+	c := NewCodec(Options{OneProcess: true})
 	for _, test := range []struct {
 		command interface{}
 		most    int
 	}{{5, 2}, {-5, 2}, {100, 3}, {math.MaxInt64, 11}, {"abc", 4}, {[]byte("abc"), 4}, {nil, 1}} {
-		if encoded, err := c.encode(test.command); err != nil || len(encoded) > test.most {
+		if encoded, err := c.Encode(test.command); err != nil || len(encoded) > test.most {
 			t.Errorf("%v takes %d bytes, %v", test.command, len(encoded), err)
 		}
 	}
@@ -263,7 +263,7 @@ func TestCommandsAreCompact(t *testing.T) {
 				Term    int
 				Command any
 			}{3, make(i)})
-			b, err := c.encode(make(i))
+			b, err := c.Encode(make(i))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -282,16 +282,16 @@ func TestCommandsAreCompact(t *testing.T) {
 }
 
 func TestCommandsFromManyGoroutines(t *testing.T) {
-	c := newCodec(Options{OneProcess: true})
+	c := NewCodec(Options{OneProcess: true})
 	var group sync.WaitGroup
 	for range 8 {
 		group.Go(func() {
 			for _, command := range commands {
-				b, err := c.encode(command)
+				b, err := c.Encode(command)
 				if err != nil {
 					t.Error(err)
 				}
-				if _, err := c.decode(b); err != nil {
+				if _, err := c.Decode(b); err != nil {
 					t.Error(err)
 				}
 			}
@@ -323,7 +323,7 @@ func (c *nonEmpty) GobDecode(b []byte) error {
 func TestCommandsWhoseZeroValuePanics(t *testing.T) {
 	gob.Register(indirect{})
 	gob.Register(nonEmpty{})
-	commands := NewCommands(Options{})
+	commands := NewCodec(Options{})
 	for _, command := range []any{indirect{new(byte)}, nonEmpty{7}, &envelope{Req: indirect{new(byte)}}, nonEmpty{8}} {
 		encoded, err := commands.Encode(command)
 		if err != nil {
@@ -332,5 +332,35 @@ func TestCommandsWhoseZeroValuePanics(t *testing.T) {
 		if got, err := commands.Decode(encoded); err != nil || !reflect.DeepEqual(got, command) {
 			t.Errorf("%#v came back as %#v, %v", command, got, err)
 		}
+	}
+}
+
+func TestOnlyTheStartingServerDeliversTheOriginal(t *testing.T) {
+	leader, follower := NewCodec(Options{}), NewCodec(Options{})
+	var log [][]byte
+	start := func(isAppended bool) asking {
+		command := asking{Key: "k", Done: make(chan string)}
+		err := leader.Start(command, func(encoded []byte) bool {
+			if isAppended {
+				log = append(log, encoded)
+			}
+			return isAppended
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return command
+	}
+	start(true) // a later leader overwrites its entry
+	committed := start(true)
+	start(false)
+	if got, err := leader.Committed(log[1]); err != nil || got != committed {
+		t.Errorf("the leader delivers %v, %v, want %v", got, err, committed)
+	}
+	if got, err := follower.Committed(log[1]); err != nil || got != (asking{Key: "k"}) {
+		t.Errorf("the follower delivers %v, %v", got, err)
+	}
+	if kept := leader.originals.byNumber; len(kept) > 0 {
+		t.Errorf("the leader still keeps %v", kept)
 	}
 }

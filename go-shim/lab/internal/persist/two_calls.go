@@ -1,4 +1,4 @@
-package lab
+package persist
 
 import (
 	"bytes"
@@ -6,18 +6,21 @@ import (
 	"encoding/binary"
 )
 
-// The persister of 2017 saves state and snapshot by two calls, and a crash can
-// come between them. So the state goes first, as a record of both the old and
-// the new one and the sum of the snapshot that the new one belongs to; then the
-// snapshot; then the new state alone. Whichever snapshot a crash leaves, its
-// state is there.
+// The persister of 2017 saves the state and the snapshot in two calls, and a crash can come between
+// them. A new snapshot is therefore saved in three steps:
+//
+//  1. a record with the old state, the new state and the new snapshot's hash, in place of the state;
+//  2. the snapshot;
+//  3. the new state alone.
+//
+// Whichever snapshot a crash leaves, the state that belongs to it is there.
 var stepMagic = []byte("PNT2STEP")
 
-// saveInSteps saves to a persister of 2017, which keeps what it is given.
-func saveInSteps(p Persister, states stateSaver, snapshots snapshotSaver) saveFunc {
-	return func(state, snapshot []byte, changed bool) {
+// saveInTwoCalls returns the Save for a persister of 2017, which keeps the slices that it is given.
+func saveInTwoCalls(p Persister, states stateSaver, snapshots snapshotSaver) Save {
+	return func(state, snapshot []byte, isSnapshotNew bool) {
 		own := bytes.Clone(state)
-		if changed {
+		if isSnapshotNew {
 			old := resolveSteps(p.ReadRaftState(), p.ReadSnapshot())
 			states.SaveRaftState(stepRecord(old, own, snapshot))
 			snapshots.SaveSnapshot(bytes.Clone(snapshot))
@@ -35,8 +38,8 @@ func stepRecord(old, next, snapshot []byte) []byte {
 	return append(record, next...)
 }
 
-// resolveSteps returns the state that belongs to snapshot, from what a
-// persister holds. A record that is cut short is left for the core to refuse.
+// resolveSteps returns the state that belongs to snapshot. It returns a truncated record unchanged, so
+// that the core rejects it.
 func resolveSteps(state, snapshot []byte) []byte {
 	rest, isRecord := bytes.CutPrefix(state, stepMagic)
 	if !isRecord || len(rest) < sha256.Size+8 {

@@ -1,13 +1,11 @@
 //go:build go1.25
 
-package lab
+package persist
 
 import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 )
 
 // slots is the reading half of every persister. It keeps the slices that it
@@ -21,7 +19,6 @@ type slots struct {
 
 func (s *slots) ReadRaftState() []byte { return s.state }
 func (s *slots) ReadSnapshot() []byte  { return s.snapshot }
-func (s *slots) RaftStateSize() int    { return len(s.state) }
 
 func (s *slots) note(method string, values ...[]byte) {
 	for _, value := range values {
@@ -102,7 +99,7 @@ func TestEveryYearsPersister(t *testing.T) {
 		{y2023, &y2023.slots, `Save "s1" ""; Save "s2" "S2"; Save "s3" "S2"`},
 		{bare, &bare.slots, `SaveRaftState "s1"; SaveRaftState "s2"; SaveRaftState "s3"`},
 	} {
-		save, err := saveWith(test.persister, false)
+		save, err := NewSave(test.persister, false)
 		if err != nil {
 			t.Errorf("%T: %v", test.persister, err)
 			continue
@@ -130,48 +127,8 @@ func TestEveryYearsPersister(t *testing.T) {
 	}
 }
 
-func TestStateIsCopiedUnlessThePersisterCopies(t *testing.T) {
-	for _, persisterCopies := range []bool{false, true} {
-		p := &year2023{}
-		save, err := NewSaver(Options{Persister: p, PersisterCopies: persisterCopies})
-		if err != nil {
-			t.Fatal(err)
-		}
-		state := []byte("state")
-		save(state, nil, false)
-		if isShared := &p.state[0] == &state[0]; isShared != persisterCopies {
-			t.Errorf("PersisterCopies is %v, and the persister got the original: %v", persisterCopies, isShared)
-		}
-	}
-}
-
-// A server starts again from a persister that has kept the slices of the one
-// before, whose memory is gone.
-func TestRestartFromKeptSlices(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		persister, delivered := &year2018{}, 0
-		for life := 1; life <= 3; life++ {
-			rf := Make(Options{
-				Servers: 1, Persister: persister,
-				Call:    func(int, string, []byte, *[]byte) bool { return false },
-				Deliver: func(m ApplyMsg, _ <-chan struct{}) bool { delivered = m.CommandIndex; return true },
-			})
-			time.Sleep(5 * time.Second)
-			for range 100 {
-				rf.Start(strings.Repeat("x", 1000))
-				synctest.Wait()
-			}
-			rf.Snapshot(delivered-10, []byte("snapshot"))
-			rf.Kill()
-			if delivered != 100*life {
-				t.Errorf("life %d: delivered up to %d", life, delivered)
-			}
-		}
-	})
-}
-
 func TestUnknownPersister(t *testing.T) {
-	if _, err := saveWith(&slots{}, false); err == nil || !strings.Contains(err.Error(), "no method Save") {
+	if _, err := NewSave(&slots{}, false); err == nil || !strings.Contains(err.Error(), "no method Save") {
 		t.Errorf("a persister that cannot save: %v", err)
 	}
 }
@@ -188,7 +145,7 @@ func TestCrashBetweenStateAndSnapshot(t *testing.T) {
 			t.Errorf("with snapshot %q there is state %q", p.snapshot, got)
 		}
 	}
-	save, err := saveWith(p, false)
+	save, err := NewSave(p, false)
 	if err != nil {
 		t.Fatal(err)
 	}
