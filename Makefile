@@ -10,12 +10,16 @@ LABRUN := $(TARGET)/labrun
 # zsh and fish pass on the ~ of PREFIX=~/bin.
 home = $(patsubst ~/%,$(HOME)/%,$(1))
 
-# How to run a lab: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=kvraft,rsm LIB=static
+# How to run a lab: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=kvraft,rsm LIB=static C_HOST=1
 CLOCK    = $(if $(filter-out 0,$(VIRTUAL)),-virtual,-real)
 # Other tools put a search path into the environment's LIB. The cdylib has only been run on Linux.
 LINKAGE  = $(or $(if $(filter environment,$(origin LIB)),$(filter static shared,$(LIB)),$(LIB)),$(if $(filter Linux,$(shell uname -s)),shared,static))
-LABFLAGS = -root "$(CURDIR)" -impl pontoon $(if $(LAB),-lab "$(LAB)") $(if $(RUN),-run '$(value RUN)') -count $(or $(COUNT),1) $(if $(JOBS),-jobs $(JOBS)) \
-           $(if $(filter-out 0,$(RACE)),-race) $(CLOCK) $(if $(KEEP),-keep $(KEEP)) -lib $(LINKAGE)
+ON_C_HOST = $(filter-out 0,$(C_HOST))
+C_HOST_LIBRARY = $(TARGET)/c_host.so
+# For a library, labrun would choose the bundled lab of 2025, whose parts have other names.
+TESTED_LAB = $(or $(LAB),$(if $(ON_C_HOST),$(CURDIR)/labtests/src/raft))
+LABFLAGS = -root "$(CURDIR)" -impl $(if $(ON_C_HOST),"$(C_HOST_LIBRARY)",pontoon) $(if $(TESTED_LAB),-lab "$(TESTED_LAB)") $(if $(RUN),-run '$(value RUN)') -count $(or $(COUNT),1) $(if $(JOBS),-jobs $(JOBS)) \
+           $(if $(filter-out 0,$(RACE)),-race) $(CLOCK) $(if $(KEEP),-keep $(KEEP)) -lib $(if $(ON_C_HOST),static,$(LINKAGE))
 
 # What the years call the parts of their labs: Raft's are 2A to 2D until 2023, and 3A to 3D since.
 PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
@@ -24,7 +28,7 @@ PART_TARGETS = $(addprefix test-,$(PARTS) $(LOWERCASE_PARTS))
 PART_OF_TARGET = $(if $(filter $*,$(LOWERCASE_PARTS)),$(shell echo $* | tr a-d A-D),$*)
 PARTS_IN_PARALLEL = $(and $(filter -j%,$(MAKEFLAGS)),$(word 2,$(filter $(PART_TARGETS),$(MAKECMDGOALS))))
 
-.PHONY: help help-all tools build labrun install serve dist release shimlib $(PART_TARGETS) test-years
+.PHONY: help help-all tools build labrun install serve dist release shimlib c-host $(PART_TARGETS) test-years
 .PHONY: etcd test-etcd bench-etcd bench-service compare bench mutants mutate sim fuzz sanitize search soak
 .PHONY: fix header pictures clean
 
@@ -69,7 +73,12 @@ release: ## tag VERSION on a commit that adds the libraries, so that Go modules 
 shimlib: tools
 	@go-shim/shimlib.sh
 
-## Lab tests on Pontoon: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=package LIB=static
+# The library is replaced by a rename, because a running test may have loaded the old one.
+c-host: shimlib
+	@$(CC) -shared -fPIC -O2 -g -Wall -Iinclude -o "$(C_HOST_LIBRARY).$$$$" labtests/plugins/c_host.c \
+	  go-shim/internal/core/lib/libpontoon.a -lm -ldl -lpthread && mv "$(C_HOST_LIBRARY).$$$$" "$(C_HOST_LIBRARY)"
+
+## Lab tests on Pontoon: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=package LIB=static C_HOST=1
 test-1: ## MapReduce
 test-2A: ## Raft: leader election (test-3A in a 2024 tree; 2A to 2D work in every year)
 test-2B: ## Raft: log replication
@@ -81,7 +90,7 @@ test-3B: ## the key/value service with snapshots
 test-4A: ## the shard controller (5A in a 2024 tree)
 test-4B: ## the sharded key/value service
 test-5A: ## the sharded service from 2024 on; test-2, test-4C, test-5B and test-5C also follow the checkout's year
-$(PART_TARGETS): test-%: tools labrun
+$(PART_TARGETS): test-%: tools labrun $(if $(ON_C_HOST),c-host)
 	@$(if $(PARTS_IN_PARALLEL),set -o pipefail; )"$(LABRUN)" test -part $(PART_OF_TARGET) $(LABFLAGS)$(if $(PARTS_IN_PARALLEL), | labtests/runner/hold-titles.sh)
 test-years: tools labrun ## test every checkout in the directory LABS and print one table
 	@[ -n "$(LABS)" ] || { echo "LABS is not set: run make test-years LABS=/directory/of/checkouts"; exit 2; }
