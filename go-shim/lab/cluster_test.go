@@ -5,6 +5,7 @@ package lab
 import (
 	"bytes"
 	"encoding/gob"
+	"fmt"
 	"reflect"
 	"testing"
 )
@@ -150,9 +151,9 @@ func TestSnapshots(t *testing.T) {
 				s.crash(me)
 			}
 			for me := range 3 {
-				s.serve(me)
-				if snapshot := s.disks[me].ReadSnapshot(); !bytes.HasPrefix(snapshot, []byte("first ")) {
-					t.Errorf("round %d: server %d holds the snapshot %q", round, me, snapshot)
+				index := s.serve(me).SnapshotIndex()
+				if snapshot := s.disks[me].ReadSnapshot(); index == 0 || string(snapshot) != fmt.Sprint("first ", index) {
+					t.Errorf("round %d: server %d holds the snapshot %q at index %d", round, me, snapshot, index)
 				}
 			}
 			s.commit("round", 0, 1, 2)

@@ -37,6 +37,7 @@ type shape struct {
 	Fields     []member // of that
 	Methods    []member // of Raft, beyond those of all years
 	RaftFields []member // exported fields of Raft, with values in terms of Make's arguments
+	EmbedsAPI  bool     // Raft embeds a nil raftapi.Raft, because labrun does not know all methods of that
 	Result     string   // what Make returns
 	Persister  string   // the type of Make's third argument
 	OneProcess bool     // all servers are in the process of the tests
@@ -122,6 +123,9 @@ func (r Raft) adapter(tree *labtree.Tree, wishes []wish) (string, error) {
 	s.Lab, s.Plugin = strconv.Quote(r.lab()), r.plugin
 	if r.lab() != labPackage {
 		s.Lab = "lab " + s.Lab
+	}
+	if tree.Year >= 2025 {
+		s.implementRaftAPI(tree, r, readOwnRaft(tree))
 	}
 	if len(wishes) > 0 {
 		if err := s.grant(wishes, r, readOwnRaft(tree)); err != nil {

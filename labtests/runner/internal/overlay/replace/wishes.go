@@ -30,6 +30,9 @@ func named(names, typ, value string) member {
 
 func (m member) ofPontoon() member { m.pontoon = true; return m }
 
+// provides reports whether r has what a member needs.
+func (r Raft) provides(m member) bool { return !m.pontoon || r.IsPontoon() }
+
 // Of a message either the command's fields are set or the snapshot's.
 var fields = []member{
 	named("CommandValid", "bool", "m.CommandValid"),
@@ -53,6 +56,7 @@ var methods = []member{
 	named("(?i)(?:is|am|ami)leader", "() bool", "_, leads := rf.GetState(); return leads"),
 	named("(?i)(?:has|contains)(?:log|logs|entry|entries)?(?:in|of)?(?:the)?(?:cur|current|this)term(?:log|logs|entry|entries)?", "() bool", "return rf.node().HasEntryOfTerm()").ofPontoon(),
 	named("(?i)(?:get)?(?:current)?leader(?:id)?", "() int", "return rf.node().Leader()").ofPontoon(),
+	named("(?i)(?:get|read)?(?:last|latest|current)?(?:snap(?:shot)?(?:last)?(?:included?)?|included?|compacted)(?:index|idx)|compactedupto", "() int", "return rf.node().SnapshotIndex()").ofPontoon(),
 	named("(?i)(?:is|was)?(?:killed|dead)", "() bool", "return rf.node().Killed()").ofPontoon(),
 }
 
@@ -212,7 +216,7 @@ func (s *shape) grant(wishes []wish, raft Raft, own ownRaft) error {
 		if !ok {
 			m, ok = find(w.name)
 		}
-		if !ok || m.pontoon && !raft.IsPontoon() || !w.field && !w.called {
+		if !ok || !raft.provides(m) || !w.field && !w.called {
 			what := "Raft"
 			if w.field {
 				what = "ApplyMsg"
