@@ -3,6 +3,7 @@
 //! `LABRUN_PROGRAM` names a file to embed instead, so that linting does not need that build.
 
 use std::hash::{DefaultHasher, Hasher};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
@@ -39,9 +40,20 @@ fn build() -> Result<PathBuf, String> {
     }
     let out = PathBuf::from(env::var_os("OUT_DIR").ok_or("cargo did not set OUT_DIR")?);
     run("rust/ffi/tools.sh", &[])?;
+    announce("building the Rust library (step 1 of 2), which takes about a minute");
     run("rust/ffi/library.sh", &[&out])?;
+    announce("building the Go program (step 2 of 2), which takes one or two minutes");
     run("labtests/runner/build.sh", &[&out])?;
     Ok(out.join("labrun"))
+}
+
+/// Writes a line to the terminal, if there is one. Cargo hides all other output of a build script.
+fn announce(step: &str) {
+    let is_dumb = env::var("TERM").is_ok_and(|term| term == "dumb");
+    let erase_progress_bar = if is_dumb { "" } else { "\r\x1b[K" };
+    if let Ok(mut terminal) = fs::File::options().write(true).open("/dev/tty") {
+        let _ = writeln!(terminal, "{erase_progress_bar}labrun: {step}");
+    }
 }
 
 /// Runs a script of the repository. A build script starts in its crate's directory.

@@ -36,9 +36,14 @@ Libs.private: -lm -ldl -lpthread
 PC
 }
 
+# Each step is announced, because some compile for minutes without a message of their own.
+announce() { echo "make dist: $1 ($SECONDS s so far)"; }
+
 for platform in $selected; do
+  announce "building the C library for $platform"
   rust/ffi/library.sh target "$platform" release
 done
+announce "packing the Go modules"
 [ -n "$version" ] || version=$(tool version -platform "$selected")
 tool modules -platform "$selected" -o "$out/go"
 
@@ -50,10 +55,12 @@ for platform in $selected; do
   use_platform "$platform"
   [ "$platform" = "$host" ] || go-shim/shimlib.sh "$platform" # for pontoon-kv
   c_library "$out/$platform/c"
+  announce "building labrun for $platform"
   tool labrun -platform "$platform" -o "$out/$platform/bin/labrun"
   if [ "${cc##*/}" = zig-cc.sh ]; then
     echo "Leaving out pontoon-kv for $platform: it links Apple's frameworks, which zig does not have." >&2
   else
+    announce "building pontoon-kv for $platform"
     cross_go -C go-shim/pontoon-kv build -trimpath -ldflags "-s -w -X main.release=$version" \
       -o "$out/$platform/bin/pontoon-kv" .
   fi
