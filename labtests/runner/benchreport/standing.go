@@ -63,6 +63,14 @@ type outcome struct {
 	margin  float64 // if it lost: the factor by which the other is better
 }
 
+// advantage prints a loss as a ratio below 1, whichever way the metric points.
+func (o outcome) advantage() string {
+	if math.IsInf(o.margin, 1) {
+		return o.loss
+	}
+	return factor(1/o.margin) + "×"
+}
+
 // againstBest returns the first implementation's worst outcome against any other.
 func (r Row) againstBest(f Figure) outcome {
 	var worst outcome

@@ -20,7 +20,8 @@ const (
 var shortNames = map[string]string{MedianLatency.Key: "median", TailLatency.Key: "p99", PeakMemory.Key: "memory"}
 
 // Summary writes a report of at most 100 columns. Unlike Text, it has ratios only for the first
-// metric of a section, a verdict below each row, and the main ratios at the end.
+// metric of a section, a verdict below each row, and the main ratios at the end. Every ratio is the
+// first implementation's advantage.
 func (d *Document) Summary(w io.Writer) {
 	wrap(w, "", d.head())
 	for n, i := range d.Implementations {
@@ -30,7 +31,9 @@ func (d *Document) Summary(w io.Writer) {
 		}
 		wrap(w, "  ", i.Name+": "+strings.TrimSuffix(sentence, ".")+".")
 	}
-	wrap(w, "", verdictRule+" A verdict compares "+d.Implementations[0].Name+" with the best of the others.")
+	first := d.Implementations[0].Name
+	wrap(w, "", "Every ratio is the advantage of "+first+": above 1 it is better, and below 1 it is worse. "+
+		verdictRule+" A verdict compares "+first+" with the best of the others.")
 	for _, s := range d.Sections {
 		if !slices.Contains(s.ran(), true) {
 			continue
@@ -92,15 +95,16 @@ func (d *Document) rowTable(r Row, figures []Figure) string {
 		units = append(units, f.Unit)
 	}
 	lines := [][]string{
-		slices.Insert(names, ratioColumn, "÷ "+shorten(d.Implementations[0].Name)),
-		slices.Insert(units, ratioColumn, ""),
+		slices.Insert(names, ratioColumn, "advantage"),
+		slices.Insert(units, ratioColumn, "of "+shorten(d.Implementations[0].Name)),
 	}
 	for i, c := range r.Cells {
 		if c.Runs == 0 {
 			continue
 		}
 		name := "  " + shorten(d.Implementations[i].Name)
-		line := []string{name, fmt.Sprint(c.Runs), c.markdown(figures[0]), r.ratio(i, 0, figures[0].Key)}
+		above, below := advantageCells(i, figures[0])
+		line := []string{name, fmt.Sprint(c.Runs), c.markdown(figures[0]), r.ratio(above, below, figures[0].Key)}
 		for _, f := range figures[1:] {
 			line = append(line, strings.TrimPrefix(c.text(f), "TO "))
 		}
@@ -118,7 +122,7 @@ func (d *Document) rowVerdict(r Row, figures []Figure) string {
 		result := r.againstBest(f)
 		name := cmp.Or(shortNames[f.Key], f.Name)
 		if result.verdict == lost {
-			name += " (" + result.loss + ")"
+			name += " (" + result.advantage() + ")"
 		}
 		metrics[result.verdict] = append(metrics[result.verdict], name)
 	}
@@ -129,15 +133,10 @@ func (d *Document) rowVerdict(r Row, figures []Figure) string {
 			clauses = append(clauses, verbs[v]+" on "+strings.Join(metrics[v], ", "))
 		}
 	}
-	text := ""
-	if len(clauses) > 0 {
-		text = d.Implementations[0].Name + " " + strings.Join(clauses, "; ") + "."
+	if len(clauses) == 0 {
+		return ""
 	}
-	if slices.ContainsFunc(r.Cells, Cell.partial) {
-		text += " TO: timed out; such a partial result decides no verdict, and is not a failed test." +
-			" For more time, use make compare LIMIT=60s, or -limit 60s."
-	}
-	return text
+	return d.Implementations[0].Name + " " + strings.Join(clauses, "; ") + "."
 }
 
 // testResult says whether an implementation passed the lab tests that it ran. It is empty if it ran none.

@@ -80,7 +80,7 @@ func TestSummaryFitsAndNamesEveryResult(t *testing.T) {
 		t.Errorf("the summary has %d columns:\n%s", width, &out)
 	}
 	for _, want := range []string{
-		"(Apple M2)", "a wins on median, p99, CPU, memory; loses on throughput (0.50×). TO:", "c is left out.",
+		"(Apple M2)", "a wins on median, p99, CPU, memory; loses on throughput (0.50×).", "TO: timed out", "c is left out.",
 		"a passed the lab tests that it ran: One, Two.", "b failed 1 of 2 lab tests: Two.",
 	} {
 		if !strings.Contains(out.String(), want) {
@@ -125,5 +125,46 @@ func TestSummarySaysOnlyWhatWasMeasured(t *testing.T) {
 		if !hasTrueCounts || !strings.HasSuffix(text, c.end) || strings.Contains(text, c.absent) {
 			t.Errorf("%+v:\n%s", c, &out)
 		}
+	}
+}
+
+func summaryOf(d *Document) string {
+	var out strings.Builder
+	d.Summary(&out)
+	return strings.Join(strings.Fields(out.String()), " ")
+}
+
+func TestEveryRatioOfTheSummaryPointsTheSameWay(t *testing.T) {
+	for _, f := range allMetrics {
+		for _, isFirstBetter := range []bool{true, false} {
+			a, b, want := []float64{8, 8}, []float64{2, 2}, "4.00×"
+			if f.More != isFirstBetter {
+				a, b = b, a
+			}
+			if !isFirstBetter {
+				want = "0.25×"
+			}
+			text := summaryOf(&Document{
+				Implementations: []Implementation{{Name: "a"}, {Name: "b"}},
+				Sections:        []Section{{Figures: []Figure{f}, Rows: []Row{rowOf("r", a, b), rowOf("test/One", a, b)}}},
+			})
+			if count := strings.Count(text, want); count < 3 || count != strings.Count(text, "×") {
+				t.Errorf("%s: not all ratios are %s: %s", f.Name, want, text)
+			}
+		}
+	}
+}
+
+func TestSummaryExplainsTimeoutsOnceAndBesideTheLoad(t *testing.T) {
+	timedOut := []float64{-1}
+	text := summaryOf(&Document{
+		Others:          0.8,
+		Implementations: []Implementation{{Name: "a"}, {Name: "b"}},
+		Sections:        []Section{{Figures: allMetrics, Rows: []Row{rowOf("r", timedOut, []float64{1}), rowOf("s", timedOut, timedOut)}}},
+	})
+	const end = "80 % of the CPUs, so repeat this on an idle machine. " +
+		"r, throughput: no verdict, because a timed out s, throughput: no verdict, because all timed out"
+	if strings.Count(text, "TO: timed out") != 1 || !strings.HasSuffix(text, end) {
+		t.Error(text)
 	}
 }
