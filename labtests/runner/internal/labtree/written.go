@@ -3,9 +3,11 @@ package labtree
 import (
 	"go/ast"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // solutionCalls matches, for each package, the calls that a solution has and the course's skeleton lacks.
@@ -40,7 +42,7 @@ func (t *Tree) Written() bool {
 			return filepath.SkipDir // another lab
 		}
 		for _, file := range parseDir(dir) {
-			if isTestFile(file.name) || slices.Contains(t.Harness, file.name) || slices.Contains([]string{"config.go", "test.go", "proxy.go"}, file.name) {
+			if t.isHarness(file) {
 				continue
 			}
 			ast.Inspect(file.File, func(n ast.Node) bool {
@@ -54,6 +56,35 @@ func (t *Tree) Written() bool {
 		return nil
 	})
 	return written
+}
+
+// isHarness reports whether a file belongs to the tests, and not to the student's solution.
+func (t *Tree) isHarness(file sourceFile) bool {
+	return isTestFile(file.name) || slices.Contains(t.Harness, file.name) || slices.Contains([]string{"config.go", "test.go", "proxy.go"}, file.name)
+}
+
+// coursePackages matches the directories that the skeletons of the services import, the course's and the bundled ones.
+var coursePackages = regexp.MustCompile(`^(lab(rpc|gob)|raft(1|api)?|tester1|kvtest1|skeleton|kv(srv|raft)1?|shard(master|ctrler|kv1))(/|$)`)
+
+// placeholder matches the comments with which the course marks where students write.
+var placeholder = regexp.MustCompile(`(?i)// (your code here|you will have to modify)`)
+
+// IsUntouchedService reports whether the package to test is a service that is certainly not written yet.
+// Beyond Written, it needs the skeleton's comments, and no import of a student's package that could make the calls.
+func (t *Tree) IsUntouchedService() bool {
+	if t.entry == nil || t.MapReduce() || solutionCalls[t.entry.Name] == nil || t.Written() {
+		return false
+	}
+	files := slices.DeleteFunc(parseDir(t.Dir), t.isHarness)
+	hasPlaceholder := slices.ContainsFunc(files, func(file sourceFile) bool {
+		text, _ := os.ReadFile(t.file(file.name))
+		return placeholder.Match(text)
+	})
+	hasHelper := slices.ContainsFunc(importsOf(files), func(path string) bool {
+		dir := strings.TrimPrefix(path, t.Import+"/")
+		return isDir(filepath.Join(t.Src, dir)) && !coursePackages.MatchString(dir)
+	})
+	return hasPlaceholder && !hasHelper
 }
 
 func calledName(fun ast.Expr) string {

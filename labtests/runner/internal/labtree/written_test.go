@@ -1,6 +1,8 @@
 package labtree_test
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"pontoon.dev/labrun/internal/labtree"
@@ -17,6 +19,32 @@ func TestRaftIsWrittenOnceItSendsAnRPC(t *testing.T) {
 		writeFiles(t, tree.Dir, map[string]string{"raft.go": "package raft\n" + text})
 		if tree.Written() != want {
 			t.Errorf("want %v for %s", want, text)
+		}
+	}
+}
+
+func TestServiceIsUntouchedOnlyWithoutAnySignOfASolution(t *testing.T) {
+	for addition, want := range map[string]bool{
+		"":                             true,
+		`import _ "6.5840/labgob"`:     true,
+		`import _ "6.5840/replicated"`: false,
+		"func f() { kv.rf.Start(1) }":  false,
+	} {
+		src := filepath.Join(t.TempDir(), "src")
+		if err := os.CopyFS(src, os.DirFS("../../../src")); err != nil {
+			t.Fatal(err)
+		}
+		writeFiles(t, src, map[string]string{"kvraft/more.go": "package kvraft\n" + addition, "replicated/log.go": "package replicated"})
+		tree, err := labtree.Find(filepath.Join(src, "raft"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		service, err := tree.For("kvraft")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if service[0].IsUntouchedService() != want || tree.IsUntouchedService() {
+			t.Errorf("want %v with %q", want, addition)
 		}
 	}
 }

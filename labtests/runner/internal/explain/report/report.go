@@ -194,7 +194,7 @@ func (w *writer) nothing(violations bool, v View) {
 	w.wrap("", text)
 	if failure != "" && w.raftWorks() {
 		w.wrap("", "Raft applied the last command that it accepted.")
-	} else if failure != "" && !slices.ContainsFunc(w.t.Events, func(e trace.Event) bool { return decode.IsInternal(e.Kind) }) {
+	} else if failure != "" && !slices.ContainsFunc(w.t.Events, isFromPontoon) {
 		w.line("A trace shows only what the test provoked. To test the rules one at a time, run: labrun check")
 	}
 }
@@ -217,6 +217,11 @@ func showsRaft(e trace.Event) bool {
 		return e.Message != nil && decode.IsRaft(e.Message)
 	}
 	return decode.IsStart(e.Kind) || decode.IsInternal(e.Kind)
+}
+
+// isFromPontoon reports whether a server has recorded the event itself, as only Pontoon's Raft does.
+func isFromPontoon(e trace.Event) bool {
+	return decode.IsInternal(e.Kind) || (e.Kind == trace.Make && e.Flag)
 }
 
 // raftWorks reports whether the test is of a service, and Raft applied the last command that Start accepted.
