@@ -3,6 +3,9 @@
 package lab
 
 import (
+	"encoding/gob"
+	"os"
+	"reflect"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -113,4 +116,38 @@ func TestSnapshotsThatACrashLoses(t *testing.T) {
 			t.Errorf("index %d", index)
 		}
 	})
+}
+
+// Release 0.1.7 wrote the fixture to a persister of 2017, with KeepSnapshot, while it saved a snapshot of
+// index 1. The state therefore has both kinds of record, and its log has every encoding of a command.
+func TestPersisterOfAnEarlierReleaseLoads(t *testing.T) {
+	type stored struct{ Key string }
+	gob.RegisterName("stored", stored{})
+	state, err := os.ReadFile("testdata/0.1.7.state")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for snapshot, first := range map[string]any{"": "compacted", "snapshot": "snapshot"} { // before and after its save
+		synctest.Test(t, func(t *testing.T) {
+			var got []any
+			o := optionsWith(&oneCall{slots{state, []byte(snapshot)}})
+			o.SnapshotFirst = true
+			o.Deliver = func(m ApplyMsg, _ <-chan struct{}) bool {
+				if m.SnapshotValid {
+					m.Command = string(m.Snapshot)
+				}
+				got = append(got, m.Command)
+				return true
+			}
+			rf := Make(o)
+			time.Sleep(5 * time.Second)
+			rf.Start("new")
+			synctest.Wait()
+			rf.Kill()
+			want := []any{first, nil, -7, "text", []byte{1, 2}, stored{"plain"}, stored{"numbered"}, "new"}
+			if !reflect.DeepEqual(got, want) {
+				t.Errorf("with the snapshot %q, delivered %#v", snapshot, got)
+			}
+		})
+	}
 }
