@@ -1,15 +1,12 @@
 //! Memberships and their changes as byte strings, which hosts store like commands. The C
 //! header says what stands in them, so that a host can also read and write them.
 
-use super::{Change, Membership, Standing, Transition};
+use super::{Change, Membership, SERVERS_MAX, Standing, Transition};
 use crate::NodeId;
 use crate::bytes::Bytes;
 
 /// Of a server in either string: its id, and what it is.
 const SERVER_BYTES: usize = 9;
-
-/// Most servers in a change.
-const STEPS_MAX: usize = 1024;
 
 const STANDINGS: [Standing; 3] = [Standing::Removed, Standing::Voter, Standing::Learner];
 const TRANSITIONS: [Transition; 3] = [Transition::Auto, Transition::Implicit, Transition::Explicit];
@@ -65,7 +62,7 @@ impl Change {
         let (transition, rest) = bytes.split_first()?;
         let (count, rest) = rest.split_first_chunk()?;
         let count = u32::from_le_bytes(*count) as usize;
-        let (steps, context) = rest.split_at_checked(count.min(STEPS_MAX + 1) * SERVER_BYTES)?;
+        let (steps, context) = rest.split_at_checked(count.min(SERVERS_MAX + 1) * SERVER_BYTES)?;
         let step = |step: &[u8; SERVER_BYTES]| Some((id(step), *STANDINGS.get(usize::from(step[8]))?));
         let steps = steps.as_chunks().0.iter().map(step).collect::<Option<Vec<_>>>()?;
         let change = Change {
@@ -76,7 +73,7 @@ impl Change {
             },
             context: Bytes::from(context),
         };
-        (change.steps.len() <= STEPS_MAX && change.is_carrier() == (*transition == CARRIER)).then_some(change)
+        (change.steps.len() <= SERVERS_MAX && change.is_carrier() == (*transition == CARRIER)).then_some(change)
     }
 }
 

@@ -7,6 +7,10 @@ use serde::{Deserialize, Serialize};
 use crate::NodeId;
 use crate::bytes::Bytes;
 
+/// The most servers that a stored change can name, and that a leader lets its cluster grow to. A log from
+/// 0.1.7 or earlier may have more members, so applying a change does not check this.
+pub(crate) const SERVERS_MAX: usize = 1024;
+
 /// The servers of a cluster. All lists are in ascending order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Membership {
@@ -131,6 +135,11 @@ impl Membership {
         all.sort_unstable();
         all.dedup();
         all
+    }
+
+    /// The number of members once a joint configuration has ended.
+    pub(crate) fn size(&self) -> usize {
+        self.voters.len() + self.learners.len() + self.demoted.len()
     }
 
     /// Returns each server's ID with its roles, such as voter or learner, as a sum of [`seat`]

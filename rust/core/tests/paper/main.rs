@@ -41,6 +41,7 @@ mod replace_disk;
 mod replication;
 mod request_vote;
 mod restored;
+mod server_limit;
 mod servers;
 mod snapshots;
 mod state;
