@@ -72,11 +72,18 @@ fn build(given: &PontoonConfig, profile: Profile, voters: Vec<u64>) -> Config {
     set(&mut config.snapshot_chunk_bytes, given.snapshot_chunk_bytes);
     config.trace_events = given.trace_events;
     config.snapshots_by_reference = given.snapshots_by_reference != 0;
-    if config.snapshots_by_reference {
-        config.max_snapshot_bytes = PONTOON_COMMAND_BYTES_MAX as u64; // they go in one message
-    }
+    config.max_snapshot_bytes = snapshot_bytes_max(config.snapshots_by_reference) as u64;
     config.read_lease = given.read_lease != 0;
     config
+}
+
+/// The limit of a snapshot's data. A reference goes in one message.
+pub(crate) fn snapshot_bytes_max(is_by_reference: bool) -> usize {
+    if is_by_reference {
+        PONTOON_COMMAND_BYTES_MAX
+    } else {
+        3 << 29
+    }
 }
 
 fn set<T: Default + PartialEq>(field: &mut T, given: T) {

@@ -173,6 +173,7 @@ pub unsafe extern "C" fn pontoon_snapshot(
         let step = unsafe { step_out(step)? };
         // SAFETY: as above.
         let data = unsafe { raw::slice(data, len, "data")? };
+        check_snapshot_size(node.carries_snapshots, len)?;
         let now_ms = node.clock(now_ms);
         node.raft
             .snapshot(now_ms, index, Bytes::from(data))
@@ -187,4 +188,14 @@ pub unsafe extern "C" fn pontoon_snapshot(
         write_step(step, node);
         Ok(())
     })
+}
+
+/// Rejects a snapshot that the core would reject, before it is copied.
+fn check_snapshot_size(is_by_reference: bool, len: usize) -> Result<(), Failure> {
+    let max = crate::config::snapshot_bytes_max(is_by_reference);
+    if len > max {
+        let what = "the snapshot";
+        return Err(Failure::TooLarge { what, len, max });
+    }
+    Ok(())
 }
