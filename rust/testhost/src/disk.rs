@@ -1,7 +1,9 @@
 //! A disk that holds exactly what a server had written when it crashed.
 
+use std::ops::RangeInclusive;
+
 use pontoon_core::{
-    Apply, Change, Config, ConfigError, Entry, Index, NodeId, Payload, Persist, Raft, Restored, Standing, Term,
+    Apply, Change, Config, ConfigError, Entry, Index, NodeId, Outline, Payload, Persist, Raft, Restored, Standing, Term,
 };
 
 /// What a restart finds.
@@ -41,6 +43,33 @@ impl Disk {
             );
         }
         Ok(raft)
+    }
+
+    /// Like [`start`](Disk::start), but without the committed commands.
+    ///
+    /// # Errors
+    /// The core rejects the configuration or the disk.
+    pub fn start_outline(&self, config: Config, storage_id: Option<u64>, now_ms: u64) -> Result<Raft, ConfigError> {
+        let mut outline = Outline::from(Restored {
+            entries: Vec::new(),
+            ..self.0.clone()
+        });
+        for (index, entry) in (self.base() + 1..).zip(&self.0.entries) {
+            match index <= self.0.commit_index && !matches!(entry.payload, Payload::Change(_)) {
+                true => outline.omit(entry.term, 1, entry.payload.cost() as u64),
+                false => outline.push(entry.clone()),
+            }
+        }
+        let mut raft = Raft::restore_outline(config, outline, storage_id, now_ms)?;
+        if let Some(snapshot) = self.0.snapshot.clone() {
+            assert_eq!(raft.next_apply(0), Some(Apply::Snapshot(snapshot)));
+        }
+        Ok(raft)
+    }
+
+    /// The first of these entries, as far as the log has them.
+    pub fn read(&self, indexes: RangeInclusive<Index>) -> impl Iterator<Item = &Entry> {
+        indexes.map_while(|index| self.entry(index))
     }
 
     /// Writes one batch, in the order that [`Persist`] prescribes.

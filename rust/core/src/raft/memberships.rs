@@ -2,8 +2,9 @@
 
 use crate::Index;
 use crate::config::Config;
-use crate::entry::{Entry, Restored};
+use crate::entry::Restored;
 use crate::membership::Membership;
+use crate::outline::Outline;
 
 /// The membership in effect, and those that a snapshot may still ask for.
 #[derive(Clone, Debug)]
@@ -26,13 +27,13 @@ impl Memberships {
         self.0.last().expect("there is always one")
     }
 
-    /// The highest index that must have been committed, given the `entries` after the
+    /// The highest index that must have been committed, given the entries after the
     /// snapshot alone: a change is proposed when the one before it is applied; and the
     /// change that names the first members bootstraps the cluster.
-    pub(super) fn known_commit(&self, entries: &[Entry]) -> Index {
-        let (base, members) = self.latest();
-        let changes = (base + 1..).zip(entries).filter(|(_, entry)| entry.is_change());
-        let changes: Vec<Index> = changes.map(|(index, _)| index).collect();
+    pub(super) fn known_commit(&self, outline: &Outline) -> Index {
+        let (_, members) = self.latest();
+        let changes = (outline.restored.entries.iter().enumerate()).filter(|(_, entry)| entry.is_change());
+        let changes: Vec<Index> = changes.map(|(position, _)| outline.index_at(position)).collect();
         let initial = changes
             .first()
             .filter(|index| **index == 1 && members.voters.is_empty());

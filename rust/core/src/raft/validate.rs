@@ -5,9 +5,10 @@ use std::fmt;
 
 use super::state::{Raft, RoleState};
 use crate::config::{Config, ConfigError, Profile};
-use crate::entry::{Entry, HardState, Restored};
+use crate::entry::{Entry, HardState};
 use crate::leadership::{Leadership, Mode};
 use crate::message::{Appended, Ballot, Envelope, Message};
+use crate::outline::Outline;
 use crate::{Index, NodeId, Term};
 
 /// Terms and indexes stay below, so that sums never overflow.
@@ -190,7 +191,8 @@ fn check_terms(entries: &[Entry], after: Term, up_to: Term) -> Result<(), &'stat
 }
 
 /// Storage must give back what was written.
-pub(super) fn check_restored(config: &Config, restored: &Restored) -> Result<(), ConfigError> {
+pub(super) fn check_restored(config: &Config, outline: &Outline) -> Result<(), ConfigError> {
+    let restored = &outline.restored;
     let HardState { term, voted_for } = restored.hard_state;
     let corrupt = |text: &str| Err(ConfigError(format!("the restored state is corrupt: {text}")));
     if term >= NUMBER_MAX {
@@ -221,8 +223,14 @@ pub(super) fn check_restored(config: &Config, restored: &Restored) -> Result<(),
     if restored.snapshot.is_some() && base == 0 {
         return corrupt("it has a snapshot at index 0");
     }
-    if restored.commit_index > base + restored.entries.len() as Index {
+    if restored.commit_index > outline.last_index() {
         return corrupt("its commit index is beyond its log");
+    }
+    if outline.last_omitted() > restored.commit_index {
+        return corrupt("it leaves out entries that are not committed");
+    }
+    if outline.last_omitted().max(outline.omitted_bytes) >= NUMBER_MAX {
+        return corrupt("the number or the size of the entries that it leaves out is out of range");
     }
     check_terms(&restored.entries, base_term, NUMBER_MAX - 1).or_else(|what| corrupt(&format!("log: {what}")))
 }

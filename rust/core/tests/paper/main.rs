@@ -10,6 +10,7 @@ mod admission;
 mod append_entries;
 mod backlog;
 mod by_reference;
+mod cache;
 mod early;
 mod elections;
 mod events;

@@ -13,6 +13,7 @@ use super::Credentials;
 use super::bytes::{number, take};
 use crate::entry::{Entry, Payload};
 use crate::membership::{Change, Transition};
+use crate::outline::Outline;
 use crate::work::{LogDelta, Persist};
 use crate::{Index, NodeId, Term};
 
@@ -111,15 +112,24 @@ pub(super) fn latest(entries: &[Entry]) -> Option<Stamp> {
     open(carrier).map(|(stamp, _)| stamp)
 }
 
+/// The log's entry, given the stored one. It is `None` for a carrier that is corrupt or wraps nothing.
+pub(in crate::raft) fn unwrap_carrier(mut stored: Entry) -> Option<Entry> {
+    if stored.is_carrier() {
+        stored.payload = open(&stored)?.1?;
+    }
+    Some(stored)
+}
+
 /// Replaces every carrier by the entry that it wraps. Returns the latest stamp and the index
-/// of its carrier; `base` is the index before the first entry.
-pub(super) fn extract(entries: &mut Vec<Entry>, base: Index) -> Result<Option<(Stamp, Index)>, String> {
+/// of its carrier.
+pub(super) fn extract(outline: &mut Outline) -> Result<Option<(Stamp, Index)>, String> {
     let mut latest = None;
-    for at in 0..entries.len() {
-        if !entries[at].is_carrier() {
+    for at in 0..outline.restored.entries.len() {
+        if !outline.restored.entries[at].is_carrier() {
             continue;
         }
-        let index = base.saturating_add(at as Index + 1);
+        let index = outline.index_at(at);
+        let entries = &mut outline.restored.entries;
         let corrupt = || format!("the restored state is corrupt: the identity in entry {index} is invalid");
         let (stamp, payload) = open(&entries[at]).ok_or_else(corrupt)?;
         match payload {

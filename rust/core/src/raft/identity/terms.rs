@@ -53,7 +53,7 @@ impl Terms {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Entry, Payload};
+    use crate::{Entry, Outline, Payload};
 
     fn log(terms: impl IntoIterator<Item = Term>) -> Log {
         let payload = Payload::Noop;
@@ -61,7 +61,9 @@ mod tests {
             term,
             payload: payload.clone(),
         };
-        Log::new(0, 0, terms.into_iter().map(entry).collect())
+        let mut outline = Outline::default();
+        terms.into_iter().for_each(|term| outline.push(entry(term)));
+        Log::new(outline)
     }
 
     #[test]
