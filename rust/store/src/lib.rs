@@ -2,6 +2,9 @@
 //! durable with one write and one sync, and [`Store::load`] returns a group's persistent state. The
 //! crate starts no thread and has no Raft logic.
 //!
+//! A server that keeps its log out of memory starts from [`Store::load_outline`], and reads entries with
+//! [`Store::locate`].
+//!
 //! # Example
 //!
 //! A server saves each change that Raft asks for. After a restart, Raft returns the stored snapshot, from
@@ -178,4 +181,4 @@ pub use error::Error;
 pub use files::{Directory, File, Folder};
 pub use format::Format;
 pub use report::{GroupReport, Report, check, check_with_end};
-pub use store::{Options, Store};
+pub use store::{Location, Options, Store, StoredEntries};

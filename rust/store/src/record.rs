@@ -67,7 +67,12 @@ pub(crate) struct Head {
 impl Head {
     /// The head at `offset`, if there is one.
     pub(crate) fn read(log: &[u8], offset: usize, home: Home) -> Option<Head> {
-        let bytes = log.get(offset..)?.first_chunk::<HEAD_BYTES>()?;
+        Head::parse(log.get(offset..)?, offset, home)
+    }
+
+    /// The head at the beginning of `bytes`, which are at `offset`, if there is one.
+    pub(crate) fn parse(bytes: &[u8], offset: usize, home: Home) -> Option<Head> {
+        let bytes = bytes.first_chunk::<HEAD_BYTES>()?;
         let [magic, number, lengths, sum, check] = words(bytes);
         let is_head = magic == home.magic() && rules::is_intact(home.checksum(offset, &bytes[..HEAD_BYTES - 8]), check);
         is_head.then_some(Head {

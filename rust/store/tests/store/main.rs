@@ -11,3 +11,4 @@ mod kit;
 mod migration;
 mod page_cache;
 mod processes;
+mod reads;
