@@ -60,6 +60,8 @@ fn facts() -> Vec<Fact> {
         PontoonMessage { to, ticket, is_reply, kind, data }
         PontoonWork { struct_size, sequence, early, early_len, persist, messages, messages_len }
         PontoonEarly { struct_size, messages, messages_len }
+        PontoonLoad { struct_size, first_index, last_index }
+        PontoonEntries { struct_size, entries, entries_len }
         PontoonEntry { index, term, kind, reserved, data }
         PontoonApply { struct_size, snapshot, entries, entries_len }
         PontoonEvent { kind, role, has_peer, reserved, peer, term, index, log_term, last, digest }
@@ -78,6 +80,7 @@ fn facts() -> Vec<Fact> {
         PONTOON_TEXT_RELEASE PONTOON_ABI_VERSION PONTOON_COMMAND_BYTES_MAX PONTOON_MESSAGE_BYTES_MAX PONTOON_VOTERS_MAX
         PONTOON_DELIVERY_BEST_EFFORT PONTOON_DELIVERY_ORDERED PONTOON_DELIVERY_REPORTED
         PONTOON_PROFILE_LAB PONTOON_PROFILE_SERVICE PONTOON_READY_WORK PONTOON_READY_APPLY PONTOON_READY_EVENTS PONTOON_READY_READS PONTOON_READY_IDENTITY
+        PONTOON_READY_LOAD PONTOON_ENTRY_OMITTED
         PONTOON_READY_EARLY PONTOON_ROLE_PRE_CANDIDATE PONTOON_ENTRY_CHANGE PONTOON_SEAT_VOTER PONTOON_SEAT_OUTGOING PONTOON_SEAT_LEARNER
         PONTOON_SEAT_DEMOTED PONTOON_SEAT_REMOVED PONTOON_PEER_PROBE PONTOON_PEER_REPLICATE PONTOON_PEER_SNAPSHOT
         PONTOON_EVENT_MEMBER PONTOON_MESSAGE_TIMEOUT_NOW PONTOON_MESSAGE_READ_INDEX PONTOON_MESSAGE_PRE_VOTE

@@ -19,8 +19,11 @@ mod identity;
 
 mod store;
 
+mod cache;
+
 mod info;
 
+pub use cache::*;
 pub use drain::*;
 pub use end::*;
 pub use identity::*;
