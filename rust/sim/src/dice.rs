@@ -61,6 +61,8 @@ pub(crate) enum Purpose {
     Settings,
     /// The runs whose operator wipes disks at any moment.
     LostDisks,
+    /// Whether entries leave memory.
+    LogCache,
 }
 
 /// The generator for decision number `nth` of its kind.

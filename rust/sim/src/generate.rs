@@ -6,7 +6,7 @@ use rand::rngs::SmallRng;
 
 use crate::cluster::CrashPoint;
 use crate::dice::{Purpose, between, chance, dice};
-use crate::plan::{Fault, MessageFaults, Plan, Service, Setup, Trouble, Weather, Who};
+use crate::plan::{Fault, LogCache, MessageFaults, Plan, Service, Setup, Trouble, Weather, Who};
 use crate::recipes::{RECIPES, recipe};
 use crate::{changes, mistakes, reconfigure};
 
@@ -21,6 +21,7 @@ impl Plan {
         setup.sends_early = chance(&mut dice(seed, Purpose::Early, 0, 0), 400);
         let limits = [0, 0, 0, 0, 0, 0, 1, 500];
         setup.inflight_bytes = pick(&mut dice(seed, Purpose::InflightBytes, 0, 0), &limits);
+        setup.log_cache = log_cache(&mut dice(seed, Purpose::LogCache, 0, 0));
         if seed % 8 == 2 {
             return reconfigure::plan(seed, setup);
         }
@@ -88,6 +89,16 @@ pub(crate) fn pick<T: Copy>(rng: &mut SmallRng, from: &[T]) -> T {
     from[rng.random_range(0..from.len())]
 }
 
+fn log_cache(rng: &mut SmallRng) -> Option<LogCache> {
+    chance(rng, 330).then(|| LogCache {
+        bytes: pick(rng, &[0, 200, 16 << 20]),
+        keeps_tail: chance(rng, 700),
+        read_bytes: pick(rng, &[0, 1 << 20]),
+        read_us: pick(rng, &[(0, 0), (50, 500), (MS, 30 * MS), (10 * MS, 2 * SECOND)]),
+        failed: pick(rng, &[0, 50, 500]),
+    })
+}
+
 fn setup(rng: &mut SmallRng) -> Setup {
     let profile = pick(rng, &[Profile::Lab, Profile::Service]);
     let latency_us = pick(rng, &[(100, 900), (500, 3 * MS), (MS, 15 * MS), (5 * MS, 40 * MS)]);
@@ -136,6 +147,7 @@ fn setup(rng: &mut SmallRng) -> Setup {
         busy_recovery: false,
         sends_early: false,
         inflight_bytes: 0,
+        log_cache: None,
         service: Service {
             founders: 0,
             founded_by_entry: false,

@@ -288,7 +288,22 @@ pub(crate) struct Setup {
     /// The limit of bytes in flight to a follower; 0 is none (rule 72).
     #[serde(default)]
     pub(crate) inflight_bytes: usize,
+    /// Entries leave memory (rules 101 to 103).
+    #[serde(default)]
+    pub(crate) log_cache: Option<LogCache>,
     pub(crate) service: Service,
+}
+
+/// How hosts keep the log out of memory.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct LogCache {
+    pub(crate) bytes: usize,
+    /// Whether storage keeps the entries that the core has behind its snapshot.
+    pub(crate) keeps_tail: bool,
+    pub(crate) read_bytes: usize,
+    pub(crate) read_us: (u64, u64),
+    /// Reads that fail or return other entries, per mille.
+    pub(crate) failed: u32,
 }
 
 /// What only the service profile has.

@@ -123,7 +123,7 @@ fn describe_setup(setup: &Setup) -> String {
     format!(
         "  {servers} servers, {profile:?}, election timeout {}..{} ms, heartbeat {heartbeat_ms} ms, \
          coalesce {} ms, {} in flight of {} bytes, chunks of {} bytes\n  \
-         {}latency {:?} us, write {:?} us, done {:?} us, wake {:?} us, apply {:?} us, late {:?} us, {} clients, snapshot every {:?}{}{}\n",
+         {}latency {:?} us, write {:?} us, done {:?} us, wake {:?} us, apply {:?} us, late {:?} us, {} clients, snapshot every {:?}{}{}{}\n",
         election_ms.0,
         election_ms.1,
         setup.coalesce_ms,
@@ -147,7 +147,8 @@ fn describe_setup(setup: &Setup) -> String {
         match setup.inflight_bytes {
             0 => String::new(),
             bytes => format!(", at most {bytes} bytes in flight"),
-        }
+        },
+        setup.log_cache.map_or(String::new(), |cache| format!(", {cache:?}")),
     )
 }
 

@@ -5,6 +5,7 @@ use pontoon_testhost::Batch;
 
 use super::disk::Disk;
 use super::identity::Identity;
+use super::load::Loading;
 use super::watch::Watch;
 use crate::clock::Clock;
 use crate::invariant::election_timer::{self, Kind, Timer};
@@ -52,6 +53,9 @@ pub(crate) struct Server {
     /// The commit index that it started with, or that came with its latest write.
     pub(super) stored_commit: Index,
     pub(super) applying: Option<Apply>,
+    pub(super) loading: Option<Loading>,
+    /// Whether the disk keeps the entries that the core has behind its snapshot.
+    pub(super) keeps_tail: bool,
     /// When the next timer fires; MAX: none is set.
     pub(super) timer_us: u64,
     pub(super) wake_scheduled: bool,
@@ -93,6 +97,8 @@ impl Server {
             batch_commit: 0,
             stored_commit: 0,
             applying: None,
+            loading: None,
+            keeps_tail: false,
             timer_us: u64::MAX,
             wake_scheduled: false,
             awake: false,
@@ -111,9 +117,29 @@ impl Server {
         self.awake = true;
     }
 
+    /// Makes a core from the disk. With a `log_cache`, it starts without the committed commands.
+    pub(super) fn start_core(
+        &mut self,
+        config: Config,
+        storage_id: Option<u64>,
+        log_cache: Option<(usize, bool)>,
+        now_ms: u64,
+    ) -> Raft {
+        let (contents, expected) = (self.disk.restore(), "a disk holds what was written to it");
+        self.disk.keep_from(Index::MAX);
+        self.keeps_tail = log_cache.is_some_and(|(_, keeps_tail)| keeps_tail);
+        let Some((bytes, _)) = log_cache else {
+            return contents.start(config, storage_id, now_ms).expect(expected);
+        };
+        let mut raft = contents.start_outline(config, storage_id, now_ms).expect(expected);
+        raft.set_log_cache_bytes(bytes);
+        raft
+    }
+
     pub(super) fn halt(&mut self) {
         self.batch = None;
         self.applying = None;
+        self.loading = None;
         self.open.clear();
         self.trap = None;
         self.handover = None;

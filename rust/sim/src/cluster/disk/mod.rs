@@ -8,9 +8,9 @@ mod damage;
 #[cfg(test)]
 mod tests;
 
-use pontoon_core::{HardState, Index, LogDelta, Payload, Persist, Restored, Term};
+use pontoon_core::{Entry, HardState, Index, Load, LogDelta, Payload, Persist, Restored, Term};
 use pontoon_store::simulated::Disk as Device;
-use pontoon_store::{Batch, Error, Options, Store};
+use pontoon_store::{Batch, Error, Folder, Options, Store};
 
 pub(crate) use carriers::unwrap_carriers;
 pub(crate) use damage::Damage;
@@ -21,6 +21,8 @@ const OPTIONS: Options = Options { segment_bytes: 1 << 14 };
 
 /// The server's group in its store.
 const GROUP: u64 = 1;
+
+pub(super) type Location = pontoon_store::Location<<Device as Folder>::File>;
 
 /// A batch whose bytes are in the cache.
 struct Writing {
@@ -82,6 +84,30 @@ impl Disk {
         let writing = self.writing.take().expect("a batch is being written");
         self.device.end_sync();
         self.contents.write(&writing.persist);
+    }
+
+    /// Keeps the entries from `index` on behind the next snapshot.
+    pub(super) fn keep_from(&mut self, index: Index) {
+        if let Some(store) = &mut self.store {
+            store.keep_from(GROUP, index);
+        }
+    }
+
+    /// Begins a read.
+    pub(super) fn locate(&self, load: Load, max_bytes: usize) -> Option<Location> {
+        let located = self
+            .store
+            .as_ref()?
+            .locate(GROUP, load.first_index..=load.last_index, max_bytes);
+        located.expect("the device works")
+    }
+
+    /// Ends a read. If a save has reused the file since it began, the entries are located again.
+    pub(super) fn read(&self, load: Load, location: Option<Location>) -> Vec<Entry> {
+        let again = |_| self.locate(load, 0).map(|location| location.read()).transpose();
+        let read = location.map(|location| location.read()).transpose().or_else(again);
+        read.expect("the device works")
+            .map_or(Vec::new(), |entries| entries.to_vec())
     }
 
     /// Whether a crash now has something to damage.
