@@ -23,9 +23,9 @@ import (
 // A server whose DurableFSM has reached the snapshot's index can run without the file, and writes a
 // new one when needed. CheckSnapshot may report the old file until that server's next snapshot.
 func CheckSnapshot(storage Storage, snapshotDir string) (path string, err error) {
-	stored, err := storage.Load()
+	stored, err := loadStored(storage)
 	if err != nil {
-		return "", fmt.Errorf("raft: loading from storage: %w", err)
+		return "", err
 	}
 	data := stored.Snapshot.Data
 	if len(stored.WholeState) > 0 {

@@ -103,6 +103,26 @@ type LogEntry struct {
 	Data         []byte
 }
 
+// storedOf is the reverse of Stored.core, for a storage without WholeState.
+func storedOf(from *core.Stored) Stored {
+	stored := Stored{
+		Term: from.Term, HasVote: from.HasVote, VotedFor: from.VotedFor,
+		Snapshot: StoredSnapshot(from.Snapshot), CommitIndex: from.CommitIndex,
+	}
+	for _, entry := range from.Entries {
+		stored.Entries = append(stored.Entries, LogEntry(entry))
+	}
+	return stored
+}
+
+// lastIndex returns the index of the last stored entry, or else the snapshot's.
+func (s *Stored) lastIndex() uint64 {
+	if len(s.Entries) == 0 {
+		return s.Snapshot.Index
+	}
+	return s.Entries[len(s.Entries)-1].Index
+}
+
 // core translates for package core.
 func (s *Stored) core() *core.Stored {
 	stored := &core.Stored{

@@ -70,6 +70,9 @@ func storedToC(pin *runtime.Pinner, s *Stored) C.PontoonStored {
 	entries := make([]C.PontoonEntry, len(s.Entries))
 	for i := range entries {
 		entries[i] = entryToC(pin, &s.Entries[i])
+		if s.IsOutline && s.Entries[i].IsOmitted() {
+			entries[i].kind = C.PONTOON_ENTRY_OMITTED
+		}
 	}
 	return C.PontoonStored{
 		struct_size:    C.sizeof_PontoonStored,

@@ -16,7 +16,7 @@
 //	return stepOf(&step), n.errorOf(status)
 //
 // The Step says which outputs are ready, and each has one method that fetches it:
-// Work, Early, Apply, Reads, Identity, and Events for a trace.
+// Work, Early, Apply, Load, Reads, Identity, and Events for a trace.
 //
 //	node.go       Make, the settings and Free
 //	inputs.go     time, messages, commands and snapshots
@@ -26,6 +26,7 @@
 //	reads.go      linearizable reads
 //	identity.go   lost storage and recovery
 //	store.go      the durable log
+//	cache.go      keeping the log out of memory; optional.h links without these calls
 //	types.go      the header's structs as Go types
 //	arguments.go, results.go, status.go   conversions to and from C
 //

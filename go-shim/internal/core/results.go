@@ -23,6 +23,7 @@ func stepOf(step *C.PontoonStep) Step {
 		Apply:      step.ready&C.PONTOON_READY_APPLY != 0,
 		Reads:      step.ready&C.PONTOON_READY_READS != 0,
 		Identity:   step.ready&C.PONTOON_READY_IDENTITY != 0,
+		Load:       step.ready&C.PONTOON_READY_LOAD != 0,
 		Events:     step.ready&C.PONTOON_READY_EVENTS != 0,
 	}
 }
@@ -68,7 +69,7 @@ func appendEntries(to []Entry, first *C.PontoonEntry, count C.size_t) []Entry {
 		to = append(to, Entry{
 			Index:  uint64(e.index),
 			Term:   uint64(e.term),
-			Noop:   e.kind == C.PONTOON_ENTRY_NOOP,
+			Noop:   e.kind == C.PONTOON_ENTRY_NOOP || e.kind == C.PONTOON_ENTRY_OMITTED,
 			Change: e.kind == C.PONTOON_ENTRY_CHANGE,
 			Data:   viewOf(e.data),
 		})

@@ -1,0 +1,151 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/disklog"
+)
+
+// On a storage.Group, entries leave memory once they are committed and durable. The loader reads them
+// again for the FSM after a start, and for a follower that is behind.
+
+const (
+	// logCacheBytes limits the committed entries that stay in memory because the FSM or a follower has yet to
+	// take them. It equals the default of Config.MaxInflightBytes.
+	logCacheBytes = 16 << 20
+	// loadPause is the time after a failed read until the next one.
+	loadPause = 100 * time.Millisecond
+)
+
+// loaderState is the replica's side of the loader.
+type loaderState struct {
+	read        func(core.Load) // Node.load; nil if the whole log is in memory
+	isBusy      bool
+	failedIndex uint64 // where the latest failed read began
+	failure     error  // why it failed; nil once that entry was read
+}
+
+// loadStored returns the content of a storage. Unless it keeps the whole log in memory, each run of
+// committed commands is one entry, with the index of the last. So an entry's position does not give its index.
+func loadStored(storage Storage) (stored Stored, err error) {
+	if log := disklog.Of(storage); log == nil {
+		stored, err = storage.Load()
+	} else {
+		var outline core.Stored
+		outline, err = log.Outline()
+		stored = storedOf(&outline)
+	}
+	if err != nil {
+		return Stored{}, fmt.Errorf("raft: loading from storage: %w", err)
+	}
+	return stored, nil
+}
+
+// makeCore creates a core from the result of loadStored.
+func makeCore(config core.Config, storage Storage, stored *core.Stored) (*core.Node, error) {
+	if disklog.Of(storage) != nil {
+		config.LogCacheBytes, stored.IsOutline = logCacheBytes, true
+	}
+	return core.Make(config, stored, 0)
+}
+
+// startLoad starts the loader if the core needs entries from the disk.
+func (r *replica) startLoad() {
+	l := &r.loader
+	if l.read == nil || l.isBusy || r.err != nil {
+		return
+	}
+	switch load, err := r.core.Load(); err {
+	case nil:
+		l.isBusy = true
+		r.spawn(func() { l.read(load) })
+	case core.ErrNoWork:
+	default:
+		r.fail(err)
+	}
+}
+
+// load is the loader's goroutine.
+func (n *Node) load(load core.Load) {
+	r, isLoaded := n.replica, false
+	var rejection error
+	err := n.log.Read(load, func(entries core.Loaded) {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		if r.err == nil && !entries.IsEmpty() {
+			rejection = r.finishLoad(load, entries)
+			isLoaded = rejection == nil
+		}
+	})
+	if isLoaded {
+		return
+	}
+	_ = n.locked(func(r *replica) error { r.failLoad(load, errors.Join(err, rejection)); return nil }) // a stopped node needs nothing
+	_ = pause(r.ctx, loadPause)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r.loader.isBusy = false
+	r.startLoad()
+}
+
+// finishLoad gives the core the entries that were read. It returns why the core has rejected them.
+func (r *replica) finishLoad(load core.Load, entries core.Loaded) error {
+	step, err := r.core.LoadDone(r.now(), entries)
+	if err != nil {
+		return err
+	}
+	if load.FirstIndex == r.loader.failedIndex {
+		r.loader.failure = nil
+	}
+	r.loader.isBusy = false
+	r.advanceNow(step, nil)
+	return nil
+}
+
+// failLoad ends a load without entries. The cause is nil if the storage does not have them. That is
+// normal for entries that a snapshot covers.
+//
+// The node keeps running, because it may be the only server with a recent state. If its FSM has applied
+// the entry, a snapshot takes that entry's place for the followers.
+func (r *replica) failLoad(load core.Load, cause error) {
+	r.advanceNow(r.core.LoadDone(r.now(), core.Loaded{}))
+	l, index := &r.loader, load.FirstIndex
+	if r.err != nil || cause == nil && index <= r.state.SnapshotIndex {
+		return
+	}
+	if cause == nil {
+		cause = errors.New("the storage does not have it")
+	}
+	if l.failure == nil || l.failedIndex != index {
+		r.logLater(slog.LevelError, "raft: reading the log failed: check the disk", "index", index, "error", cause)
+	}
+	l.failedIndex, l.failure = index, cause
+	if s := &r.snapshots; s.files != nil && s.retry == 0 && r.state.SnapshotIndex < index && index <= r.applier.applied {
+		s.request(index)
+		r.checkSnapshotSoon()
+	}
+}
+
+// loadError returns why the FSM cannot get its next entry, or nil.
+func (r *replica) loadError() error {
+	l := &r.loader
+	if l.failure == nil || l.failedIndex <= r.state.DeliveredIndex {
+		return nil
+	}
+	return fmt.Errorf("%w: entry %d cannot be read from the log: %w: check the disk, and %s",
+		ErrApplyStalled, l.failedIndex, l.failure, remedy)
+}
+
+// firstKeptIndex returns from which index on the storage must keep the entries that a new snapshot covers.
+// On a disk that is nearly full, the log's own entries matter more than a follower's.
+func (r *replica) firstKeptIndex() uint64 {
+	index, err := r.core.FirstIndex() // the next input reports a failure
+	if err != nil || r.disk.isShort {
+		return disklog.KeepNone
+	}
+	return index
+}
