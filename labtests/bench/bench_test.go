@@ -133,6 +133,19 @@ func TestLinkRowsRunOnRealServers(t *testing.T) {
 	}
 }
 
+func TestLongLogRowRunsOnRealServers(t *testing.T) {
+	o := mustParse(t, "-systems pontoon -only ^log -log-mib 2 -log-value 128 -repeats 1 service")
+	d, err := measure(t.Context(), o, io.Discard)
+	if err != nil || len(d.Failures()) > 0 {
+		t.Fatal(err, d.Failures())
+	}
+	for _, figure := range longLog.Figures {
+		if cell := d.Sections[0].Rows[0].Cells[0]; cell.Values[figure.Key] <= 0 {
+			t.Errorf("no %s: %+v", figure.Name, cell)
+		}
+	}
+}
+
 func TestRowsRunOnRealServers(t *testing.T) {
 	profiles := t.TempDir()
 	o := mustParse(t, "-systems pontoon,pontoon-kv -only ^(write64|failover|keys) -keys 2500 -repeats 1 -kills 1 -duration 50ms service")

@@ -43,7 +43,9 @@ type options struct {
 	profiles string
 	// The catch-up row.
 	behindMB, catchUpMegabits int
-	files                     benchreport.Files
+	// The row with a long log.
+	logMiB, logValueBytes int
+	files                 benchreport.Files
 }
 
 func main() {
@@ -75,6 +77,8 @@ func parse(args []string) (*options, error) {
 	keys := flags.String("keys", "1000000", fmt.Sprintf("comma-separated key counts for the keys rows, each at most %d", maxKeys))
 	flags.IntVar(&o.behindMB, "behind", 500, "megabytes that the follower lacks in the catchup row")
 	flags.IntVar(&o.catchUpMegabits, "catchup-mbit", 1000, "megabits per second of the links in the catchup row")
+	flags.IntVar(&o.logMiB, "log-mib", 640, "MiB of values that the row with a long log writes")
+	flags.IntVar(&o.logValueBytes, "log-value", 16<<10, "bytes of each value in that row")
 	flags.StringVar(&o.profiles, "cpuprofile", "", "write CPU profiles of each row to this directory (not for pontoon-kv, etcd and redis)")
 	o.files.AddFlags(flags)
 	if err := flags.Parse(args); err != nil {
@@ -94,6 +98,8 @@ func parse(args []string) (*options, error) {
 		return nil, errors.New("-repeats and -kills must be at least 1")
 	case o.behindMB < 1 || o.catchUpMegabits < 1:
 		return nil, errors.New("-behind and -catchup-mbit must be at least 1")
+	case o.logMiB < 1 || o.logValueBytes < 1:
+		return nil, errors.New("-log-mib and -log-value must be at least 1")
 	case o.duration < 10*time.Millisecond:
 		return nil, fmt.Errorf("-duration %v: must be at least 10ms", o.duration)
 	case len(slices.Compact(slices.Sorted(slices.Values(o.systems)))) < len(o.systems):
