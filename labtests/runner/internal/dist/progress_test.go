@@ -9,7 +9,7 @@ import (
 
 func TestMakeTestListsRunningCommandsAndKeepsTheirClosingLines(t *testing.T) {
 	results := t.TempDir()
-	failures, output := filepath.Join(results, "ended-test-shim.failed"), filepath.Join(results, "output")
+	failures, output := filepath.Join(results, "test-shim.failed"), filepath.Join(results, "output")
 	// The step ends only after it has been listed.
 	const step = `until grep -q 'test-shim: bash' "$OUTPUT"; do sleep 0.1; done
 printf '?   \ta\t[no test files]\nok  \tb\t0.1s\n'; echo 'error: 1 target failed' >&2; exit 1`
@@ -20,7 +20,7 @@ printf '?   \ta\t[no test files]\nok  \tb\t0.1s\n'; echo 'error: 1 target failed
 	}
 	printed, _ := os.ReadFile(output)
 	text := string(printed)
-	if !strings.Contains(text, "make test: running after ") || !strings.Contains(text, "ok  \tb\t0.1s\nerror: 1 target failed\n") ||
+	if !strings.Contains(text, " s:\n  test-shim: bash -c") || !strings.Contains(text, "ok  \tb\t0.1s\nerror: 1 target failed\n") ||
 		strings.Contains(text, "no test files") {
 		t.Errorf("the output is:\n%s", text)
 	}
