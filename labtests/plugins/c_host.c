@@ -8,8 +8,9 @@
  *   persist    the callback of pontoon_drain
  *   Kill       pontoon_kill
  *
- * The lab's callbacks take effect when a call returns, and a save comes before all messages. The leader
- * therefore saves its entries before it sends them, as the labs need. */
+ * pontoon_drain passes a leader's requests to its callback before the save. But the lab buffers what the
+ * callbacks give it until this library's function returns, and then saves first. The leader therefore saves
+ * its entries before it sends them, as the labs need. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

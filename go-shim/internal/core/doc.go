@@ -15,6 +15,9 @@
 //	status := C.pontoon_tick(n.handle, C.uint64_t(nowMS), &step)
 //	return stepOf(&step), n.errorOf(status)
 //
+// A call without a node reports its error in an errorText, and one whose result has a
+// variable length goes through withBuffer.
+//
 // The Step says which outputs are ready, and each has one method that fetches it:
 // Work, Early, Apply, Load, Reads, Identity, and Events for a trace.
 //
