@@ -47,7 +47,8 @@ fn copy_segments(folder: &impl Folder, old: &Manifest, new: &Manifest) -> Result
         .zip(&new.segments)
         .zip(ends.chain([new.durable + 1]))
     {
-        let (_, mut bytes) = recovery::read_segment(folder, from)?;
+        let mut bytes = Vec::new();
+        recovery::read_segment(folder, from, &mut bytes)?;
         let used = reseal(&mut bytes, end, old.home(from), new.home(to)).map_err(|offset| Error::Damaged {
             file: path(folder, &from.file_name()),
             offset: offset as u64,

@@ -10,6 +10,10 @@ use crate::manifest::{Manifest, SegmentAt, path};
 use crate::record::{Head, Home, Part, follows};
 use crate::rules;
 
+/// The capacity of the buffer for a segment, of which only the used pages take memory. glibc returns a block
+/// above 32 MiB to the system. After a smaller one it would keep such a block for each thread.
+const BUFFER_BYTES: usize = 33 << 20;
+
 /// What a log holds.
 pub(crate) struct Log<F> {
     pub(crate) groups: BTreeMap<u64, Group>,
@@ -55,9 +59,10 @@ pub(crate) fn read<F: Folder>(folder: &F, manifest: &Manifest) -> Result<Log<F::
         remains_end: 0,
         discarded_end: None,
     };
+    let mut bytes = Vec::with_capacity(BUFFER_BYTES);
     let mut segments = manifest.segments.iter().peekable();
     while let Some(segment) = segments.next() {
-        let (file, bytes) = read_segment(folder, segment)?;
+        let file = read_segment(folder, segment, &mut bytes)?;
         let home = manifest.home(segment);
         log.scan(&bytes, home);
         log.files.push(file);
@@ -100,8 +105,8 @@ pub(crate) fn read<F: Folder>(folder: &F, manifest: &Manifest) -> Result<Log<F::
     }
 }
 
-/// Opens a segment, checks its length and reads all of it.
-pub(crate) fn read_segment<F: Folder>(folder: &F, segment: &SegmentAt) -> Result<(F::File, Vec<u8>), Error> {
+/// Opens a segment, checks its length and reads all of it into `buffer`.
+pub(crate) fn read_segment<F: Folder>(folder: &F, segment: &SegmentAt, buffer: &mut Vec<u8>) -> Result<F::File, Error> {
     let path = path(folder, &segment.file_name());
     let damaged = |offset, what: String| Error::Damaged {
         file: path.clone(),
@@ -119,9 +124,9 @@ pub(crate) fn read_segment<F: Folder>(folder: &F, segment: &SegmentAt) -> Result
         let what = format!("it should be {} bytes long", segment.bytes);
         return Err(damaged(bytes.min(segment.bytes), what));
     }
-    let mut buffer = vec![0; bytes as usize];
-    file.read_at(0, &mut buffer).map_err(Error::io("read", path.clone()))?;
-    Ok((file, buffer))
+    buffer.resize(bytes as usize, 0);
+    file.read_at(0, buffer).map_err(Error::io("read", path.clone()))?;
+    Ok(file)
 }
 
 impl<F> Log<F> {
