@@ -96,7 +96,8 @@
 //! | 8 | length of the snapshot's data |
 //!
 //! After this header come the snapshot's membership, the snapshot's data, and the entries. Each entry
-//! consists of its term (8 bytes), its length (4), its kind (4) and its data.
+//! consists of its term (8 bytes), its length (4), its kind (4) and its data. Every version ignores the
+//! entries of a part that leaves the log unchanged. They are a copy of [kept](Store::keep_from) entries.
 //!
 //! Checksums are XXH3-64. In a record they are seeded with the store's ID, the segment and the offset,
 //! so that the record is valid only where it was written. Bytes after the last record are ignored,

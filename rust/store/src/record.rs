@@ -109,6 +109,9 @@ pub(crate) struct Part {
     pub(crate) snapshot: Option<(Index, Term)>,
     /// 0: the log stays as it is.
     pub(crate) entries_from: Index,
+    /// The index of the first entry, in a copy of entries that the snapshot replaces; otherwise 0. It is not
+    /// stored, and `entries_from` is 0, so opening the store ignores those entries.
+    pub(crate) kept_from: Index,
     pub(crate) entries: u32,
     pub(crate) members_bytes: u32,
     pub(crate) data_bytes: u64,
@@ -147,6 +150,7 @@ impl Part {
             commit_index,
             snapshot: (index > 0).then_some((index, snapshot_term)),
             entries_from: from,
+            kept_from: 0,
             entries: counts as u32,
             members_bytes: (counts >> 32) as u32,
             data_bytes,
@@ -156,6 +160,11 @@ impl Part {
         let is_aligned = (len as usize).is_multiple_of(ALIGNMENT);
         let is_part = len as usize >= PART_BYTES && is_aligned && index.max(from) <= 2 * INDEX_MAX;
         (is_part && rules::is_intact(home.checksum(offset, rest), check)).then_some((part, check))
+    }
+
+    /// The index of the first entry, or 0 if the part has none that count.
+    pub(crate) fn first_index(&self) -> Index {
+        self.entries_from.max(self.kept_from)
     }
 
     /// Writes all fields but the checksum.

@@ -97,8 +97,9 @@ impl<F: File> Location<F> {
                 continue;
             }
             let (part, _) = Part::read(rest, offset, self.home)?;
+            let is_first = at == range.start; // it has no index if it is a copy of kept entries
             at += part.bytes as usize;
-            if (part.group, part.entries_from) != (self.group, next_index) {
+            if !is_first && (part.group, part.entries_from) != (self.group, next_index) {
                 continue;
             }
             let (_, _, entries) = part.body(&rest[..part.bytes as usize])?;
@@ -181,7 +182,7 @@ impl<F: Folder> Store<F> {
     /// [`Raft::first_index`](pontoon_core::Raft::first_index) before you save a snapshot. It holds until
     /// the next call, and `Index::MAX` keeps none, which is the default.
     ///
-    /// The entries are lost when the store is closed, or if they hold up the reuse of its oldest file.
+    /// The entries are lost when the store is closed.
     pub fn keep_from(&mut self, group: u64, index: Index) {
         if let Some(group) = self.groups.get_mut(&group) {
             group.keep_from(index);
@@ -252,7 +253,12 @@ impl<F: Folder> Store<F> {
     }
 
     /// The location of extents that are in one segment.
-    fn location(&self, group: u64, indexes: RangeInclusive<Index>, extents: Vec<Extent>) -> Location<F::File> {
+    pub(super) fn location(
+        &self,
+        group: u64,
+        indexes: RangeInclusive<Index>,
+        extents: Vec<Extent>,
+    ) -> Location<F::File> {
         let segment = self.segment(extents[0].place);
         Location {
             file: segment.file.clone(),

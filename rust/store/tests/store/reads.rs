@@ -108,6 +108,41 @@ fn kept_entries_outlive_snapshots_until_they_are_released() {
 }
 
 #[test]
+fn kept_entries_move_when_another_group_fills_the_log() {
+    let (disk, mut model) = (Disk::default(), Model::default());
+    let mut store = open(&disk).unwrap();
+    append_with_snapshots(&mut store, &mut model, 1..=5);
+    store.keep_from(1, 3);
+    append_with_snapshots(&mut store, &mut model, 6..=22);
+    save(&mut store, &mut model, 1, &snapshot(1, 21, vec![]));
+    for index in 1..=300 {
+        save(&mut store, &mut model, 2, &snapshot(1, index, vec![7; 1000]));
+        assert_eq!(
+            read_from(&store, 1, 3, 1000),
+            (3..=22).map(numbered).collect::<Vec<_>>()
+        );
+        let reopened = open(&Disk::with(&disk.content())).unwrap();
+        assert_eq!(Model::of(&reopened, 2).unwrap(), model);
+    }
+    assert!(disk.content().len() < 20, "{} files", disk.content().len());
+}
+
+#[test]
+fn a_read_skips_the_data_of_other_groups() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut store = Store::open(&directory, pontoon_store::Options::default()).unwrap();
+    for index in 1..=10 {
+        let mut batch = Batch::default();
+        for group in 1..=20 {
+            batch.persist(group, &entries(1, index, vec![entry(1, vec![1; 100])]), 0);
+        }
+        store.save(&mut batch).unwrap();
+    }
+    let location = store.locate(7, 1..=10, 2500).unwrap().unwrap();
+    assert_eq!(location.read().unwrap().iter().count(), 10);
+}
+
+#[test]
 fn a_read_is_bounded_and_rejects_any_flipped_bit() {
     let directory = tempfile::tempdir().unwrap();
     let mut store = Store::open(&directory, pontoon_store::Options::default()).unwrap();
