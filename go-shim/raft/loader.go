@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -136,16 +137,27 @@ func (r *replica) loadError() error {
 	if l.failure == nil || l.failedIndex <= r.state.DeliveredIndex {
 		return nil
 	}
-	return fmt.Errorf("%w: entry %d cannot be read from the log: %w: check the disk, and %s",
+	return fmt.Errorf("%w: the log cannot be read from entry %d on: %w: check the disk, and %s",
 		ErrApplyStalled, l.failedIndex, l.failure, remedy)
 }
 
-// firstKeptIndex returns from which index on the storage must keep the entries that a new snapshot covers.
-// On a disk that is nearly full, the log's own entries matter more than a follower's.
-func (r *replica) firstKeptIndex() uint64 {
-	index, err := r.core.FirstIndex() // the next input reports a failure
-	if err != nil || r.disk.isShort {
-		return disklog.KeepNone
+// loadWarning reports an applied entry that cannot be read, until a snapshot has taken its place.
+func (r *replica) loadWarning() error {
+	l := &r.loader
+	if l.failure == nil || l.failedIndex > r.state.DeliveredIndex || l.failedIndex <= r.state.SnapshotIndex {
+		return nil
 	}
-	return index
+	return fmt.Errorf("%w: the log cannot be read from entry %d on, and no snapshot covers that: %w: take a snapshot, and check the disk",
+		ErrSnapshotFailed, l.failedIndex, l.failure)
+}
+
+// blocksFollower reports whether a follower waits for an entry that this leader can neither read nor
+// replace by a snapshot. Another leader can send it.
+func (r *replica) blocksFollower() bool {
+	s := &r.snapshots
+	if r.loadWarning() == nil || s.files != nil && s.failure == nil {
+		return false
+	}
+	peers, _ := r.core.Peers() // the next input reports a failure
+	return slices.ContainsFunc(peers, func(p core.Peer) bool { return p.Active && p.Match+1 == r.loader.failedIndex })
 }

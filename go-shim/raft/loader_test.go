@@ -93,6 +93,34 @@ func TestCorruptEntryIsReplacedByASnapshot(t *testing.T) {
 	})
 }
 
+func TestLeaderThatCannotReplaceACorruptEntryStepsDown(t *testing.T) {
+	withoutFiles := func(config *raft.Config) { config.SnapshotDir = "" }
+	runBulk(t, bulkOptions{isOnDisk: true, configure: withoutFiles}, func(c *bulk) {
+		leader, follower, _ := c.roles()
+		c.Crash(follower)
+		c.writeMarked(leader)
+		time.Sleep(5 * time.Second)
+		c.flipMark(leader)
+		c.Start(follower)
+		c.within(time.Minute, "the follower catches up", func() bool { return c.fsms[follower].count.Load() == 11 })
+		if health := c.Nodes[leader].Health(); !errors.Is(health, raft.ErrSnapshotFailed) || !errors.Is(health, storage.ErrDamaged) {
+			c.Errorf("Health is %v", health)
+		}
+	})
+}
+
+func TestLogTailServesAFollowerOnAFullVolume(t *testing.T) {
+	longTail := func(config *raft.Config) { config.LogTailBytes = 1 << 20 }
+	runBulk(t, bulkOptions{isOnDisk: true, isDurable: true, stateBytes: 1 << 20, configure: longTail}, func(c *bulk) {
+		leader, follower, _ := c.roles()
+		c.disks[leader].SetCapacity(100 << 10)
+		c.must(c.disks[leader].Charge(99 << 10))
+		c.strand(leader, follower)
+		c.Start(follower)
+		c.within(time.Minute, "the follower catches up", func() bool { return c.fsms[follower].count.Load() == 24 })
+	})
+}
+
 func TestUnreadableEntryPausesTheStateMachine(t *testing.T) {
 	runBulk(t, bulkOptions{isOnDisk: true, configure: withoutSnapshots}, func(c *bulk) {
 		leader, follower, _ := c.roles()
