@@ -67,6 +67,16 @@ func TestMemoryLimitRejectsOnlyCommandsThatAddData(t *testing.T) {
 	})
 }
 
+func TestEmptyDatabaseAcceptsWritesAfterManyOnceClients(t *testing.T) {
+	withMemoryLimit(t, true, func(c simulated, s *session) {
+		name := strings.Repeat("c", 4000)
+		for i := range 2 * testMemoryLimit / len(name) {
+			s.expect(fmt.Sprint("ONCE ", name, i, " 1 DEL a"), ":0")
+		}
+		s.expect("DBSIZE", ":0", "SET a 1", "+OK")
+	})
+}
+
 func TestMemoryLimitAbortsTransactions(t *testing.T) {
 	withMemoryLimit(t, true, func(c simulated, s *session) {
 		plain, watching := c.session(c.Leader()), c.session(c.Leader())
@@ -121,9 +131,6 @@ func TestHealthWarnsNearTheMemoryLimit(t *testing.T) {
 // A restored database adds up its size from nothing, so it exposes any drift of the running sum.
 func TestSizeDependsOnlyOnTheContent(t *testing.T) {
 	d, rng := newDatabase(), rand.New(rand.NewPCG(1, 0))
-	for i := range onceMax + 10 {
-		d.remember(onceReply{fmt.Sprint(i), 1, make([]byte, i%7)})
-	}
 	for i := range 5000 {
 		var args [][]byte
 		for _, word := range append([]string{"ONCE", fmt.Sprint(rng.IntN(20)), fmt.Sprint(i)}, randomCommand(rng, true)...)[3*rng.IntN(2):] {
@@ -142,7 +149,7 @@ func TestSizeDependsOnlyOnTheContent(t *testing.T) {
 	if err := restored.Restore(raft.Snapshot{State: &snapshot}); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := d.size.Load(), restored.size.Load(); got != want || got < onceMax*onceOverhead {
+	if got, want := d.size.Load(), restored.size.Load(); got != want || got == 0 {
 		t.Errorf("the size is %d, and %d after a restore", got, want)
 	}
 }

@@ -75,7 +75,7 @@ func (d *database) Restore(snapshot raft.Snapshot) error {
 			break
 		}
 		name, request := string(client.Bytes()), int64(client.Uvarint())
-		fresh.remember(onceReply{name, request, slices.Clone(client.B)})
+		fresh.once.Add(name, onceReply{name, request, slices.Clone(client.B)})
 	}
 	for err == nil {
 		var key wire.Reader
@@ -93,7 +93,6 @@ func (d *database) Restore(snapshot raft.Snapshot) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.keys, d.now, d.latest, d.once = fresh.keys, fresh.now, fresh.latest, fresh.once
-	d.onceBytes = fresh.onceBytes
 	d.publishSize()
 	d.clock.Observe(d.latest)
 	for key := range d.watches {
