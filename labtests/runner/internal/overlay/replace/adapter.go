@@ -125,7 +125,7 @@ func (r Raft) adapter(tree *labtree.Tree, wishes []wish) (string, error) {
 		s.Lab = "lab " + s.Lab
 	}
 	if tree.Year >= 2025 {
-		s.implementRaftAPI(tree, r, readOwnRaft(tree))
+		s.implementRaftAPI(tree, r, readOwnRaft(tree), wishes)
 	}
 	if len(wishes) > 0 {
 		if err := s.grant(wishes, r, readOwnRaft(tree)); err != nil {

@@ -3,7 +3,7 @@ package replace
 import (
 	"fmt"
 	"go/ast"
-	"go/parser"
+	"go/token"
 	"go/types"
 	"path/filepath"
 	"slices"
@@ -72,7 +72,7 @@ func (api *raftAPI) methodsOf(name string, seen []string) (all []apiMethod, isCo
 }
 
 // implementRaftAPI adds the methods that a student has added to raftapi.Raft.
-func (s *shape) implementRaftAPI(tree *labtree.Tree, raft Raft, own ownRaft) {
+func (s *shape) implementRaftAPI(tree *labtree.Tree, raft Raft, own ownRaft, wishes []wish) {
 	api := readRaftAPI(tree)
 	all, isComplete := api.methodsOf("Raft", nil)
 	s.EmbedsAPI = !isComplete && len(all) > 0
@@ -84,7 +84,8 @@ func (s *shape) implementRaftAPI(tree *labtree.Tree, raft Raft, own ownRaft) {
 		if !isKnown {
 			m, isKnown = own.method(method.name)
 		}
-		if isKnown && raft.provides(m) && hasSignature(m, method.signature) {
+		isCalled := slices.ContainsFunc(wishes, func(w wish) bool { return !w.field && w.name == method.name })
+		if isKnown && raft.provides(m) && implements(m, method.signature, isCalled) {
 			s.Methods = append(s.Methods, m)
 		} else {
 			s.Methods = append(s.Methods, s.missingMethod(method, raft))
@@ -126,10 +127,15 @@ func (s *shape) qualify(file *ast.File, n ast.Node) bool {
 	return true
 }
 
-func hasSignature(m member, signature *ast.FuncType) bool {
-	parsed, _ := parser.ParseExpr("func" + m.Type)
-	own, ok := parsed.(*ast.FuncType)
-	return ok && typesOf(own) == typesOf(signature)
+// implements reports whether the adapter should offer m for a method with this signature. A signature that
+// names a declared type may match through an alias. If a kept service calls that method, the compiler decides.
+func implements(m member, signature *ast.FuncType, isCalled bool) bool {
+	declared, err := types.Eval(token.NewFileSet(), nil, token.NoPos, "func"+typesOf(signature))
+	if err != nil {
+		return isCalled
+	}
+	offered, err := types.Eval(token.NewFileSet(), nil, token.NoPos, "func"+m.Type)
+	return err == nil && types.Identical(offered.Type, declared.Type)
 }
 
 // typesOf prints a signature without the names of its parameters and results.

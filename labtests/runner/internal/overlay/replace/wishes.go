@@ -31,7 +31,12 @@ func named(names, typ, value string) member {
 func (m member) ofPontoon() member { m.pontoon = true; return m }
 
 // provides reports whether r has what a member needs.
-func (r Raft) provides(m member) bool { return !m.pontoon || r.IsPontoon() }
+func (r Raft) provides(m member) bool {
+	if r.lacksSnapshotIndex && m.names == snapshotIndex.names {
+		return false
+	}
+	return !m.pontoon || r.IsPontoon()
+}
 
 // Of a message either the command's fields are set or the snapshot's.
 var fields = []member{
@@ -48,6 +53,8 @@ var fields = []member{
 
 var ownIndex = named("(?i)(?:get|read)?(?:(?:my|own|self|server|peer|node|raft)?id|(?:my|own|self|server|peer|node)index|me)|whoami", "() int", "return rf.me")
 
+var snapshotIndex = named("(?i)(?:get|read)?(?:last|latest|current)?(?:snap(?:shot)?(?:last)?(?:included?)?|included?|compacted)(?:index|idx)|compactedupto", "() int", "return rf.node().SnapshotIndex()").ofPontoon()
+
 var methods = []member{
 	named("CondInstallSnapshot", "(term int, index int, snapshot []byte) bool", "return rf.node().CondInstallSnapshot(term, index, snapshot)"),
 	named("(?i)(?:get|read)?(?:current)?(?:raft|persist(?:er|ed|ent)?|state|log)+(?:size|bytes)", "() int", "return rf.node().PersistBytes()"),
@@ -56,7 +63,7 @@ var methods = []member{
 	named("(?i)(?:is|am|ami)leader", "() bool", "_, leads := rf.GetState(); return leads"),
 	named("(?i)(?:has|contains)(?:log|logs|entry|entries)?(?:in|of)?(?:the)?(?:cur|current|this)term(?:log|logs|entry|entries)?", "() bool", "return rf.node().HasEntryOfTerm()").ofPontoon(),
 	named("(?i)(?:get)?(?:current)?leader(?:id)?", "() int", "return rf.node().Leader()").ofPontoon(),
-	named("(?i)(?:get|read)?(?:last|latest|current)?(?:snap(?:shot)?(?:last)?(?:included?)?|included?|compacted)(?:index|idx)|compactedupto", "() int", "return rf.node().SnapshotIndex()").ofPontoon(),
+	snapshotIndex,
 	named("(?i)(?:is|was)?(?:killed|dead)", "() bool", "return rf.node().Killed()").ofPontoon(),
 }
 
