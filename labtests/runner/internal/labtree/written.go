@@ -69,9 +69,10 @@ var coursePackages = regexp.MustCompile(`^(lab(rpc|gob)|raft(1|api)?|tester1|kvt
 // placeholder matches the comments with which the course marks where students write.
 var placeholder = regexp.MustCompile(`(?i)// (your code here|you will have to modify)`)
 
-// IsUntouchedService reports whether the package to test is a service that is certainly not written yet.
+// LooksLikeServiceSkeleton reports whether the package to test is a service that is probably not written yet.
+// It is a heuristic, so it must not decide whether tests run.
 // Beyond Written, it needs the skeleton's comments, and no import of a student's package that could make the calls.
-func (t *Tree) IsUntouchedService() bool {
+func (t *Tree) LooksLikeServiceSkeleton() bool {
 	if t.entry == nil || t.MapReduce() || solutionCalls[t.entry.Name] == nil || t.Written() {
 		return false
 	}

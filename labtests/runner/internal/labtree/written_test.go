@@ -23,7 +23,7 @@ func TestRaftIsWrittenOnceItSendsAnRPC(t *testing.T) {
 	}
 }
 
-func TestServiceIsUntouchedOnlyWithoutAnySignOfASolution(t *testing.T) {
+func TestServiceLooksLikeASkeletonOnlyWithoutAnySignOfASolution(t *testing.T) {
 	for addition, want := range map[string]bool{
 		"":                             true,
 		`import _ "6.5840/labgob"`:     true,
@@ -43,7 +43,7 @@ func TestServiceIsUntouchedOnlyWithoutAnySignOfASolution(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if service[0].IsUntouchedService() != want || tree.IsUntouchedService() {
+		if service[0].LooksLikeServiceSkeleton() != want || tree.LooksLikeServiceSkeleton() {
 			t.Errorf("want %v with %q", want, addition)
 		}
 	}
