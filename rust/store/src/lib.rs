@@ -156,6 +156,7 @@
 #![forbid(unsafe_code)]
 
 mod batch;
+mod buffer;
 mod discarded;
 mod error;
 mod files;

@@ -8,11 +8,7 @@ use crate::files::{File, Folder};
 use crate::group::{Group, Place};
 use crate::manifest::{Manifest, SegmentAt, path};
 use crate::record::{Head, Home, Part, follows};
-use crate::rules;
-
-/// The capacity of the buffer for a segment, of which only the used pages take memory. glibc returns a block
-/// above 32 MiB to the system. After a smaller one it would keep such a block for each thread.
-const BUFFER_BYTES: usize = 33 << 20;
+use crate::{buffer, rules};
 
 /// What a log holds.
 pub(crate) struct Log<F> {
@@ -59,7 +55,7 @@ pub(crate) fn read<F: Folder>(folder: &F, manifest: &Manifest) -> Result<Log<F::
         remains_end: 0,
         discarded_end: None,
     };
-    let mut bytes = Vec::with_capacity(BUFFER_BYTES);
+    let mut bytes = Vec::new();
     let mut segments = manifest.segments.iter().peekable();
     while let Some(segment) = segments.next() {
         let file = read_segment(folder, segment, &mut bytes)?;
@@ -123,6 +119,9 @@ pub(crate) fn read_segment<F: Folder>(folder: &F, segment: &SegmentAt, buffer: &
     if bytes != segment.bytes {
         let what = format!("it should be {} bytes long", segment.bytes);
         return Err(damaged(bytes.min(segment.bytes), what));
+    }
+    if buffer.capacity() < bytes as usize {
+        *buffer = buffer::with_room(bytes as usize);
     }
     buffer.resize(bytes as usize, 0);
     file.read_at(0, buffer).map_err(Error::io("read", path.clone()))?;

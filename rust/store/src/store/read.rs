@@ -7,6 +7,7 @@ use pontoon_core::{Change, Entry, Index, Membership, Outline, Payload, Restored,
 
 use super::Store;
 use crate::batch::Kind;
+use crate::buffer;
 use crate::error::Error;
 use crate::files::{File, Folder};
 use crate::group::{Extent, Group, Place, SnapshotAt};
@@ -68,10 +69,12 @@ impl<F: File> Location<F> {
     /// [`Error::Io`], [`Error::Damaged`]. A save since [`Store::locate`] may have moved or discarded the
     /// entries and reused their file. So they are corrupt only if `locate` still returns an equal location.
     pub fn read(&self) -> Result<StoredEntries, Error> {
+        let length = self.extents.iter().map(|extent| extent.place.bytes as usize).sum();
         let mut found = StoredEntries {
-            bytes: vec![0; self.extents.iter().map(|extent| extent.place.bytes as usize).sum()],
+            bytes: buffer::with_room(length),
             entries: Vec::new(),
         };
+        found.bytes.resize(length, 0);
         let mut start = 0;
         for extent in &self.extents {
             let end = start + extent.place.bytes as usize;
