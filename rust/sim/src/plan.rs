@@ -298,7 +298,7 @@ pub(crate) struct Setup {
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct LogCache {
     pub(crate) bytes: usize,
-    /// Whether storage keeps the entries that the core has behind its snapshot.
+    /// Whether storage keeps the entries that the core has behind its snapshot, before the faults end.
     pub(crate) keeps_tail: bool,
     pub(crate) read_bytes: usize,
     pub(crate) read_us: (u64, u64),

@@ -30,7 +30,7 @@ impl Cluster {
             return self.check(Err(violation));
         }
         let storage_id = server.identity.is_enabled.then(|| spread(mix(config.seed, config.id)));
-        let mut raft = server.start_core(config, storage_id, scenario.log_cache(), now_ms);
+        let mut raft = server.start_core(config, storage_id, scenario.log_cache_bytes(), now_ms);
         raft.set_log_tail_bytes(tail_bytes);
         raft.set_max_inflight_bytes(inflight_bytes);
         server.watch.longest_request = (inflight_bytes == 1).then_some(0);

@@ -54,8 +54,6 @@ pub(crate) struct Server {
     pub(super) stored_commit: Index,
     pub(super) applying: Option<Apply>,
     pub(super) loading: Option<Loading>,
-    /// Whether the disk keeps the entries that the core has behind its snapshot.
-    pub(super) keeps_tail: bool,
     /// When the next timer fires; MAX: none is set.
     pub(super) timer_us: u64,
     pub(super) wake_scheduled: bool,
@@ -98,7 +96,6 @@ impl Server {
             stored_commit: 0,
             applying: None,
             loading: None,
-            keeps_tail: false,
             timer_us: u64::MAX,
             wake_scheduled: false,
             awake: false,
@@ -117,18 +114,17 @@ impl Server {
         self.awake = true;
     }
 
-    /// Makes a core from the disk. With a `log_cache`, it starts without the committed commands.
+    /// Makes a core from the disk. With a cache, it starts without the committed commands.
     pub(super) fn start_core(
         &mut self,
         config: Config,
         storage_id: Option<u64>,
-        log_cache: Option<(usize, bool)>,
+        cache_bytes: Option<usize>,
         now_ms: u64,
     ) -> Raft {
         let (contents, expected) = (self.disk.restore(), "a disk holds what was written to it");
         self.disk.keep_from(Index::MAX);
-        self.keeps_tail = log_cache.is_some_and(|(_, keeps_tail)| keeps_tail);
-        let Some((bytes, _)) = log_cache else {
+        let Some(bytes) = cache_bytes else {
             return contents.start(config, storage_id, now_ms).expect(expected);
         };
         let mut raft = contents.start_outline(config, storage_id, now_ms).expect(expected);

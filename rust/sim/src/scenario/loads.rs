@@ -18,9 +18,18 @@ pub(crate) enum LoadOutcome {
 const PAUSE_US: u64 = 1000;
 
 impl Scenario {
-    /// The limit of a server's cache, and whether its storage keeps the entries behind a snapshot.
-    pub(crate) fn log_cache(&self) -> Option<(usize, bool)> {
-        self.plan.setup.log_cache.map(|cache| (cache.bytes, cache.keeps_tail))
+    /// The limit of a server's cache.
+    pub(crate) fn log_cache_bytes(&self) -> Option<usize> {
+        self.plan.setup.log_cache.map(|cache| cache.bytes)
+    }
+
+    /// Whether storage keeps the entries that the core has behind its snapshot. Losing them is a fault: while
+    /// it lasts, snapshots can outrun a follower, because rules 37 and 94 have no effect.
+    pub(crate) fn keeps_tail(&self) -> bool {
+        self.plan
+            .setup
+            .log_cache
+            .is_some_and(|cache| cache.keeps_tail || self.calm)
     }
 
     /// The outcome of a server's next read, how long it takes, and its size. Once the faults are over, reads

@@ -26,6 +26,9 @@ impl Scenario {
         self.network.cut(1 << Network::link(follower, leader), 1);
         if let Some(raft) = &mut cluster.servers[leader].raft {
             raft.set_max_inflight_bytes(1);
+            if self.plan.setup.log_cache.is_some() {
+                raft.set_log_cache_bytes(usize::MAX); // the rule is for entries in memory
+            }
         }
         self.propose_probe(cluster);
         cluster.run(self, cluster.now_us + self.round_us(), u64::MAX);
