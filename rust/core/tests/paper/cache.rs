@@ -76,7 +76,7 @@ fn rule_103_heartbeats_and_commits_continue_during_a_load() {
         sent.iter()
             .all(|m| matches!(m, Message::AppendEntries(m) if m.entries.is_empty()))
     );
-    server.proposes("e");
+    server.is_acked_by(2).proposes("e");
     assert_eq!(server.is_acked_by(2).applied(), "a b c d e");
     assert!(!server.raft.has_load(), "one load at a time");
 }
