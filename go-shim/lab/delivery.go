@@ -40,7 +40,8 @@ func newDelivery(o Options, codec *command.Codec, killed *killSignal) *delivery 
 func (d *delivery) Apply(entry raft.Entry) any {
 	command, err := d.codec.Committed(entry.Command)
 	if err != nil {
-		panic(fmt.Sprintf("pontoon: the command at index %d cannot be decoded: %v: register the types of all commands, with labgob.Register or gob.Register, before the servers start", entry.Index, err))
+		panic(fmt.Sprintf("pontoon: the command at index %d cannot be decoded: %v: register the types of all commands, "+
+			"with labgob.Register or gob.Register, before the servers start", entry.Index, err))
 	}
 	d.send(ApplyMsg{CommandValid: true, Command: command, CommandIndex: int(entry.Index), CommandTerm: int(entry.Term)})
 	return nil

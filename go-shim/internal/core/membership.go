@@ -7,7 +7,7 @@ import (
 )
 
 // Membership is who belongs to a cluster, as the core stores it with a snapshot. While a
-// change is under way, a majority of the Outgoing voters is needed, too.
+// change is in progress, a majority of the Outgoing voters is needed, too.
 type Membership struct {
 	Voters, Outgoing, Learners []uint64 // in ascending order
 	Demoted                    []uint64 // Outgoing voters that become learners when the change ends

@@ -65,7 +65,8 @@ func (c *Codec) Start(command any, appendToLog func(encoded []byte) bool) error 
 	encoded, err := c.Encode(command)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%w: commands of type %T have to be registered, with labgob.Register or gob.Register, and gob must be able to encode them", err, command)
+		return fmt.Errorf("%w: commands of type %T have to be registered, with labgob.Register or gob.Register, "+
+			"and gob must be able to encode them", err, command)
 	case encoded[0] == asGob && gobChanges(reflect.ValueOf(command)):
 		c.originals.start(command, encoded, appendToLog)
 	default:
