@@ -30,11 +30,12 @@
 // By default, each storage has a random ID, and so has the cluster. Starting a server on the
 // storage of another server or cluster therefore fails with ErrIdentity. A server that restarts
 // with an empty storage may have forgotten votes and entries, so it does not count toward any
-// majority until a leader has brought it up to date.
+// majority until a leader has brought it up to date. That is only a guard against an accident: a
+// server that has lost its storage must return under a new ID, with Node.ReplaceServer.
 //
 // Do not start a server from an old copy of its own storage: the copy has the right ID, so the
-// missing data is not detected. Start the server with an empty storage instead. If a majority of
-// the storages is lost, Recover starts a new cluster from one that remains.
+// missing data is not detected. Treat that storage as lost instead. If half of the voters or more
+// have lost their storages, Recover starts a new cluster from one that remains.
 //
 // # Operation
 //
