@@ -148,3 +148,24 @@ func TestReadOnlyDiskLoadsAndRejectsWrites(t *testing.T) {
 		t.Errorf("Load returns %+v, %v", stored, err)
 	}
 }
+
+// lateGroup is a user's storage that chooses its Group only when it is loaded.
+type lateGroup struct {
+	*storage.Group
+	disk *storage.Disk
+}
+
+func (l *lateGroup) Load() (raft.Stored, error) {
+	l.Group = l.disk.Group(1)
+	return l.Group.Load()
+}
+
+func TestEmbeddedGroupMayBeNilUntilLoad(t *testing.T) {
+	log := &lateGroup{disk: open(t, t.TempDir())}
+	if err := raft.Bootstrap(log, raft.Member{ID: 1}); err != nil {
+		t.Fatal(err)
+	}
+	if stored, err := log.Load(); err != nil || len(stored.Entries) != 1 {
+		t.Errorf("%d entries are stored, with the error %v", len(stored.Entries), err)
+	}
+}
