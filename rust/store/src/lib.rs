@@ -3,7 +3,7 @@
 //! crate starts no thread and has no Raft logic.
 //!
 //! A server that keeps its log out of memory starts from [`Store::load_outline`], and reads entries with
-//! [`Store::locate`].
+//! [`Store::locate`], or in another thread with a [`Locator`].
 //!
 //! # Example
 //!
@@ -183,4 +183,4 @@ pub use error::Error;
 pub use files::{Directory, File, Folder};
 pub use format::Format;
 pub use report::{GroupReport, Report, check, check_with_end};
-pub use store::{Location, Options, Store, StoredEntries};
+pub use store::{Location, Locator, Options, Store, StoredEntries};

@@ -5,30 +5,28 @@ use std::sync::Arc;
 
 use pontoon_core::{Change, Entry, Index, Membership, Outline, Payload, Restored, Snapshot, Term};
 
-use super::Store;
+use super::{Locator, SegmentFile, Store};
 use crate::batch::Kind;
 use crate::buffer;
 use crate::error::Error;
 use crate::files::{File, Folder};
 use crate::group::{Extent, Group, Place, SnapshotAt};
 use crate::manifest::path;
-use crate::record::{HEAD_BYTES, Head, Home, Part};
+use crate::record::{HEAD_BYTES, Head, Part};
 
 /// Where some entries of a group are. It does not borrow the store, so another thread can
 /// [`read`](Location::read) them while the store saves.
 pub struct Location<F> {
-    file: Arc<F>,
-    path: String,
-    home: Home,
-    group: u64,
-    indexes: RangeInclusive<Index>,
-    extents: Vec<Extent>,
+    pub(super) segment: Arc<SegmentFile<F>>,
+    pub(super) group: u64,
+    pub(super) indexes: RangeInclusive<Index>,
+    pub(super) extents: Vec<Extent>,
 }
 
 /// Two locations are equal if they begin at the same byte of the log.
 impl<F> PartialEq for Location<F> {
     fn eq(&self, other: &Location<F>) -> bool {
-        (self.home, self.extents[0].place.offset) == (other.home, other.extents[0].place.offset)
+        (self.segment.home, self.extents[0].place.offset) == (other.segment.home, other.extents[0].place.offset)
     }
 }
 
@@ -69,6 +67,7 @@ impl<F: File> Location<F> {
     /// [`Error::Io`], [`Error::Damaged`]. A save since [`Store::locate`] may have moved or discarded the
     /// entries and reused their file. So they are corrupt only if `locate` still returns an equal location.
     pub fn read(&self) -> Result<StoredEntries, Error> {
+        let SegmentFile { file, path, .. } = &*self.segment;
         let length = self.extents.iter().map(|extent| extent.place.bytes as usize).sum();
         let mut found = StoredEntries {
             bytes: buffer::with_room(length),
@@ -78,10 +77,10 @@ impl<F: File> Location<F> {
         let mut start = 0;
         for extent in &self.extents {
             let end = start + extent.place.bytes as usize;
-            let read = self.file.read_at(extent.place.offset, &mut found.bytes[start..end]);
-            read.map_err(Error::io("read", self.path.clone()))?;
+            let read = file.read_at(extent.place.offset, &mut found.bytes[start..end]);
+            read.map_err(Error::io("read", path.clone()))?;
             let decoded = self.decode(extent, start..end, &mut found);
-            decoded.ok_or_else(|| corrupt(self.path.clone(), extent.place))?;
+            decoded.ok_or_else(|| corrupt(path.clone(), extent.place))?;
             start = end;
         }
         Ok(found)
@@ -95,11 +94,11 @@ impl<F: File> Location<F> {
                 &found.bytes[at..range.end],
                 extent.place.offset as usize + at - range.start,
             );
-            if Head::parse(rest, offset, self.home).is_some() {
+            if Head::parse(rest, offset, self.segment.home).is_some() {
                 at += HEAD_BYTES;
                 continue;
             }
-            let (part, _) = Part::read(rest, offset, self.home)?;
+            let (part, _) = Part::read(rest, offset, self.segment.home)?;
             let is_first = at == range.start; // it has no index if it is a copy of kept entries
             at += part.bytes as usize;
             if !is_first && (part.group, part.entries_from) != (self.group, next_index) {
@@ -175,10 +174,13 @@ impl<F: Folder> Store<F> {
         indexes: RangeInclusive<Index>,
         max_bytes: usize,
     ) -> Result<Option<Location<F::File>>, Error> {
-        self.check_alive()?;
-        let extents = self.groups.get(&group).map(|found| found.extents(&indexes, max_bytes));
-        let extents = extents.filter(|extents| !extents.is_empty());
-        Ok(extents.map(|extents| self.location(group, indexes, extents)))
+        self.locator.locate(group, indexes, max_bytes)
+    }
+
+    /// Returns a handle with which another thread can [`locate`](Store::locate) entries during a save.
+    #[must_use]
+    pub fn locator(&self) -> Locator<F::File> {
+        self.locator.clone()
     }
 
     /// Keeps a group's entries from `index` on readable, although a snapshot replaces them. Call it with
@@ -187,14 +189,15 @@ impl<F: Folder> Store<F> {
     ///
     /// The entries are lost when the store is closed.
     pub fn keep_from(&mut self, group: u64, index: Index) {
-        if let Some(group) = self.groups.get_mut(&group) {
+        if let Some(group) = self.locator.edit_catalog().groups.get_mut(&group) {
             group.keep_from(index);
         }
     }
 
     fn load_without_log(&self, group: u64) -> Result<Restored, Error> {
         self.check_alive()?;
-        let Some(group) = self.groups.get(&group) else {
+        let catalog = self.locator.catalog();
+        let Some(group) = catalog.groups.get(&group) else {
             return Ok(Restored::default());
         };
         Ok(Restored {
@@ -236,7 +239,8 @@ impl<F: Folder> Store<F> {
 
     /// Calls `visit` for each entry after the snapshot. One extent is in memory at a time.
     fn visit_log(&self, id: u64, mut visit: impl FnMut(Index, (Term, Kind, &[u8]))) -> Result<(), Error> {
-        let Some(group) = self.groups.get(&id) else {
+        let catalog = self.locator.catalog();
+        let Some(group) = catalog.groups.get(&id) else {
             return Ok(());
         };
         for extent in group.live_extents() {
@@ -262,11 +266,8 @@ impl<F: Folder> Store<F> {
         indexes: RangeInclusive<Index>,
         extents: Vec<Extent>,
     ) -> Location<F::File> {
-        let segment = self.segment(extents[0].place);
         Location {
-            file: segment.file.clone(),
-            path: path(&self.folder, &segment.at.file_name()),
-            home: self.home(segment),
+            segment: self.segment_file(self.segment(extents[0].place)),
             group,
             indexes,
             extents,

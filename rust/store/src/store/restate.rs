@@ -11,13 +11,18 @@ impl<F: Folder> Store<F> {
     /// the next [`begin_segment`](Store::begin_segment) releases it.
     pub(super) fn restate(&mut self) -> Result<(), Error> {
         let bytes: u64 = self.segments.iter().map(|segment| segment.at.bytes).sum();
-        let needed: u64 = self.groups.values().map(Group::bytes).sum();
+        let catalog = self.locator.catalog();
+        let needed: u64 = catalog.groups.values().map(Group::bytes).sum();
         if bytes <= 2 * needed + 4 * self.segment_bytes {
             return Ok(());
         }
         let oldest = self.segments[0].at.first;
         let (mut batch, mut restated) = (Batch::default(), Vec::new());
-        for (&id, group) in self.groups.iter().filter(|(_, group)| group.first_segment() == oldest) {
+        for (&id, group) in catalog
+            .groups
+            .iter()
+            .filter(|(_, group)| group.first_segment() == oldest)
+        {
             self.copy_kept(id, group, oldest, &mut batch);
             self.restate_group(id, group, oldest, &mut batch)?;
             restated.push(id);
@@ -25,9 +30,11 @@ impl<F: Folder> Store<F> {
                 break;
             }
         }
+        drop(catalog);
         self.write(&mut batch)?;
+        let groups = &mut self.locator.edit_catalog().groups;
         for id in restated {
-            self.groups.entry(id).and_modify(|group| group.drop_kept_in(oldest));
+            groups.entry(id).and_modify(|group| group.drop_kept_in(oldest));
         }
         Ok(())
     }

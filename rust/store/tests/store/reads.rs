@@ -169,3 +169,31 @@ fn a_read_is_bounded_and_rejects_any_flipped_bit() {
         pontoon_store::File::write_at(&file, offset, &byte).unwrap();
     }
 }
+
+/// Group 2 fills the log, so the entries of group 1 keep moving, and their old files are reused.
+#[test]
+fn a_locator_finds_entries_while_another_thread_moves_them() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut store = Store::open(&directory, pontoon_store::Options { segment_bytes: 8192 }).unwrap();
+    let (locator, mut batch) = (store.locator(), Batch::default());
+    let all: Vec<_> = (1..=5).map(numbered).collect();
+    batch.persist(1, &entries(1, 1, all.clone()), 0);
+    store.save(&mut batch).unwrap();
+    let writer = std::thread::spawn(move || {
+        for index in 1..=100 {
+            batch.persist(2, &snapshot(1, index, vec![7; 3000]), 0);
+            store.save(&mut batch).unwrap();
+        }
+    });
+    let locate = || locator.locate(1, 1..=5, usize::MAX).unwrap().unwrap();
+    while !writer.is_finished() {
+        let location = locate();
+        match location.read() {
+            Ok(found) => assert_eq!(found.to_vec(), all),
+            Err(error) => assert!(locate() != location, "{error}"),
+        }
+    }
+    writer.join().unwrap();
+    assert_eq!(locate().read().unwrap().to_vec(), all);
+    assert!(directory.path().read_dir().unwrap().count() < 20, "no file was reused");
+}

@@ -1,0 +1,86 @@
+//! Finding entries without waiting for a save.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
+
+use pontoon_core::Index;
+
+use super::Location;
+use crate::error::Error;
+use crate::group::Group;
+use crate::record::Home;
+
+/// What it takes to read a segment.
+pub(super) struct SegmentFile<F> {
+    pub(super) file: Arc<F>,
+    pub(super) path: String,
+    pub(super) home: Home,
+}
+
+/// Where the durable state is. Only the store changes it, and does no I/O meanwhile.
+pub(super) struct Catalog<F> {
+    pub(super) groups: BTreeMap<u64, Group>,
+    /// By the number of their first record. It has every segment that a group refers to.
+    pub(super) segments: BTreeMap<u64, Arc<SegmentFile<F>>>,
+    /// The first failed write.
+    pub(super) failure: Option<Error>,
+}
+
+impl<F> Catalog<F> {
+    pub(super) fn check_alive(&self) -> Result<(), Error> {
+        self.failure.clone().map_or(Ok(()), Err)
+    }
+}
+
+/// Finds a store's entries from any thread, even during a save. A reader that waited for each sync could be
+/// slower than the writer, so a follower would never catch up. [`Store::locator`](super::Store::locator)
+/// returns it. It keeps the store's segment files open.
+pub struct Locator<F>(Arc<RwLock<Catalog<F>>>);
+
+impl<F> Clone for Locator<F> {
+    fn clone(&self) -> Locator<F> {
+        Locator(self.0.clone())
+    }
+}
+
+impl<F> Locator<F> {
+    pub(super) fn new(groups: BTreeMap<u64, Group>) -> Locator<F> {
+        Locator(Arc::new(RwLock::new(Catalog {
+            groups,
+            segments: BTreeMap::new(),
+            failure: None,
+        })))
+    }
+
+    pub(super) fn catalog(&self) -> RwLockReadGuard<'_, Catalog<F>> {
+        self.0.read().expect("the store has not panicked")
+    }
+
+    pub(super) fn edit_catalog(&mut self) -> RwLockWriteGuard<'_, Catalog<F>> {
+        self.0.write().expect("the store has not panicked")
+    }
+
+    /// Like [`Store::locate`](super::Store::locate). It does not find the entries of a save in progress.
+    ///
+    /// # Errors
+    /// [`Error::Io`], if a write has failed.
+    pub fn locate(
+        &self,
+        group: u64,
+        indexes: RangeInclusive<Index>,
+        max_bytes: usize,
+    ) -> Result<Option<Location<F>>, Error> {
+        let catalog = self.catalog();
+        catalog.check_alive()?;
+        let found = catalog.groups.get(&group);
+        let extents = found.map_or(Vec::new(), |found| found.extents(&indexes, max_bytes));
+        let segment = extents.first().map(|first| &catalog.segments[&first.place.segment]);
+        Ok(segment.map(|segment| Location {
+            segment: segment.clone(),
+            group,
+            indexes,
+            extents,
+        }))
+    }
+}
