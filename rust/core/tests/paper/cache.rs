@@ -172,6 +172,7 @@ fn rule_101_a_server_votes_and_leads_without_a_load() {
 /// The state machine gets the command that the stored identity wraps. Rule 102
 #[test]
 fn rule_102_a_loaded_entry_is_unwrapped() {
+    activate_mutant();
     let mut disk = pontoon_testhost::Disk::default();
     let config = Config::service(1, vec![1], 7);
     let mut raft = disk.start(config.clone(), Some(9), 0).unwrap();

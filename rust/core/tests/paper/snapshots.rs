@@ -87,6 +87,12 @@ fn the_entry_before_the_log_is_known_from_the_snapshot() {
     let outcome = server.hears(append(3).prev(2, 2).entries("2:c").commit(3)).outcome();
     assert_eq!(outcome, Appended::Success { match_index: 3 });
     assert_eq!(server.applied(), "c");
+
+    let mut leader = leader_with(&["a", "b"]);
+    leader.snapshots(2, "ab").sent();
+    leader.proposes("c");
+    let request = leader.append_to(2);
+    assert_eq!((request.prev_log_index, request.prev_log_term), (2, 2));
 }
 
 /// "The leader must occasionally send snapshots to followers that lag behind":
