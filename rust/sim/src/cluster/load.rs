@@ -4,7 +4,7 @@ use pontoon_core::{Entry, Load};
 
 use super::disk::Location;
 use super::{Cluster, Doing};
-use crate::invariant::{Property, name};
+use crate::invariant::{Property, name, unreadable};
 use crate::scenario::{LoadOutcome, Scenario};
 
 const PROPERTY: Property = Property {
@@ -51,7 +51,10 @@ impl Cluster {
     pub(super) fn finish_load(&mut self, at: usize) {
         let server = &mut self.servers[at];
         let loading = server.loading.take().expect("a load is in progress");
-        let mut entries = server.disk.read(loading.load, loading.location);
+        let mut entries = match server.disk.read(loading.load, loading.location) {
+            Ok(entries) => entries,
+            Err(error) => return self.check(unreadable(at, &error)),
+        };
         let is_lost = entries.is_empty() && loading.load.first_index > server.status.snapshot_index;
         self.check(PROPERTY.require(!is_lost, || {
             format!("{} has evicted entries that its disk lacks", name(at))

@@ -67,6 +67,11 @@ pub(crate) fn check_sent_written(server: usize, index: Index, is_written: bool) 
     })
 }
 
+/// The violation when a server cannot read entries that it has made durable.
+pub(crate) fn unreadable(server: usize, error: &pontoon_store::Error) -> Checked {
+    PROPERTY.require(false, || format!("{} cannot read its log: {error}", name(server)))
+}
+
 /// A server starts from what recovery found: all that was durable, and no more.
 pub(crate) fn check_recovered(server: usize, disk: &HardState, log: &Shadow, found: &Restored) -> Checked {
     PROPERTY.require(found.hard_state == *disk, || {

@@ -28,6 +28,7 @@ pub(crate) mod votes;
 
 use std::fmt;
 
+pub(crate) use durability::unreadable;
 pub(crate) use election_safety::SERVERS_MAX;
 pub(crate) use events::Told;
 pub(crate) use linearizability::{Action, History};

@@ -103,11 +103,10 @@ impl Disk {
     }
 
     /// Ends a read. If a save has reused the file since it began, the entries are located again.
-    pub(super) fn read(&self, load: Load, location: Option<Location>) -> Vec<Entry> {
+    pub(super) fn read(&self, load: Load, location: Option<Location>) -> Result<Vec<Entry>, Error> {
         let again = |_| self.locate(load, 0).map(|location| location.read()).transpose();
         let read = location.map(|location| location.read()).transpose().or_else(again);
-        read.expect("the device works")
-            .map_or(Vec::new(), |entries| entries.to_vec())
+        Ok(read?.map_or(Vec::new(), |entries| entries.to_vec()))
     }
 
     /// Whether a crash now has something to damage.
