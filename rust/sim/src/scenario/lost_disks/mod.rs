@@ -77,7 +77,10 @@ impl Run<'_> {
         let Run { scenario, cluster, .. } = self;
         scenario.recover(cluster);
         scenario.operator = Default::default();
-        cluster.schedule(0, Event::Outside(Happening::Call { client: 0 }));
+        // A plan that was shrunk may have no clients.
+        if scenario.plan.setup.clients > 0 {
+            cluster.schedule(0, Event::Outside(Happening::Call { client: 0 }));
+        }
         let is_sound = scenario.run_until(cluster, "all members count", Scenario::has_sound_identities);
         scenario.leading(cluster).filter(|_| is_sound)
     }

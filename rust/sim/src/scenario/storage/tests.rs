@@ -51,6 +51,15 @@ fn every_storage_fault_occurs_and_is_survived() {
     }
 }
 
+/// Shrinking a failure tries its plan without clients.
+#[test]
+fn runs_with_lost_disks_pass_without_clients() {
+    let loses_disks = |plan: &Plan| plan.setup.service.identities.is_some_and(|it| it.lost_disk_runs > 0);
+    let mut plan = (0..).map(Plan::of_seed).find(loses_disks).unwrap();
+    plan.setup.clients = 0;
+    assert!(faults_of(&plan).contains("is wiped at any moment"));
+}
+
 /// A skipped mistake would let these plans pass without testing anything.
 #[test]
 fn stored_plans_reach_their_situation() {
