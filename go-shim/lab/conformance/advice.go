@@ -66,14 +66,26 @@ func deposedHeartbeats(c *rig.Cluster) {
 	c.Test("%v receives only the heartbeats of %v, whose term is over. The replies are lost.", follower, deposed)
 	c.IsolateAll()
 	c.Link(deposed, follower, rig.Pass, rig.Drop)
-	expectRequest(c, follower)
+	c.Require(heardFrom(c, deposed, follower), noHeartbeat)
+	since := time.Now()
+	c.Eventually(func() bool {
+		return c.Within(timerLimit, func() bool { return follower.LastSent.After(since) })
+	}, "%v received only heartbeats of an earlier term, and started no election", follower)
 }
 
 func higherTermReply(c *rig.Cluster) {
 	deposed, follower := stillLeading(c)
 	c.Test("The heartbeats of %v reach %v, which is in term %d, and the replies arrive.", deposed, follower, follower.Term)
 	c.Link(deposed, follower, rig.Pass, rig.Pass)
-	c.Eventually(func() bool { return c.Within(3*time.Second, func() bool { return !deposed.Leads }) }, "%v did not step down", deposed)
+	c.Require(exchanged(c, deposed, follower, func(*rig.Request) bool { return true }), noHeartbeat)
+	expectStepDown(c, deposed, appendEntries)
+}
+
+// expectStepDown is for a leader whose request a server of a higher term has just handled.
+func expectStepDown(c *rig.Cluster, leader *rig.Server, request rpcKind) {
+	c.Eventually(func() bool {
+		return c.Within(3*time.Second, func() bool { return !leader.Leads })
+	}, "%v got a reply to its %s from a server of a higher term, and did not step down", leader, request)
 }
 
 // voteAfterSteppingDown makes a second vote of a former candidate visible. Any majority includes
@@ -88,8 +100,9 @@ func voteAfterSteppingDown(c *rig.Cluster) {
 	c.Boot(voter)
 	c.Require(c.Within(timerLimit, func() bool { return len(currentRequests(c, voter, loser)) > 0 && voter.Term >= term }), needsTerms)
 	c.Require(voter.Term == term && loser.Term == term, leaderChanged)
+	requests := delayed(c, voter, loser)
 	c.Test("%v receives the vote request of %v.", loser, voter)
-	c.Release(c.Held(voter, loser)...)
+	c.Release(requests...)
 	c.Expect(!c.Within(2*instant, func() bool { return voter.Leads && voter.Term == term }),
 		"%v won term %d with the vote of %v, which had already voted for itself in that term.", voter, term, loser)
 }
@@ -118,7 +131,7 @@ func expectFewRequests(c *rig.Cluster) {
 	c.Test("The cluster is idle for a second.")
 	before := count()
 	c.Sleep(time.Second)
-	c.Expect(count()-before <= most, "The servers sent %d requests in that second. The lab's tests allow %d.", count()-before, most)
+	c.Expect(count()-before <= most, "The servers sent %d requests in one idle second. The lab's tests allow %d.", count()-before, most)
 }
 
 func killedServer(c *rig.Cluster) {
@@ -154,7 +167,7 @@ func deniedVotes(c *rig.Cluster) {
 			c.Repeat(r)
 			return c.Within(pause, func() bool { return voter.LastSent.After(since) })
 		})
-	}, "%v started no election", voter)
+	}, "%v kept denying vote requests, and started no election of its own", voter)
 }
 
 func heartbeatSize(c *rig.Cluster) {
@@ -170,7 +183,7 @@ func heartbeatSize(c *rig.Cluster) {
 	c.Test("All servers apply %d more commands, and the cluster is idle again.", commands)
 	commit(c, leader, commands, c.Servers...)
 	after := idleSize()
-	c.Expect(after < before+3*commands, "A heartbeat of %v had %d bytes before these commands, and %d bytes after them.", leader, before, after)
+	c.Expect(after < before+3*commands, "An idle heartbeat of %v grew from %d to %d bytes with %d more commands.", leader, before, after, commands)
 }
 
 func longConflict(c *rig.Cluster) {
@@ -185,7 +198,8 @@ func longConflict(c *rig.Cluster) {
 	requests := func() int { return len(c.Requests(f.voter, f.deposed)) - before }
 	c.Within(timerLimit, func() bool { return f.voter.Has(cmd) || requests() >= entries-10 })
 	c.Require(f.voter.Term == term, leaderChanged)
-	c.Expect(f.voter.Has(cmd), "%v had sent %d requests to %v, and still not committed the command.", f.voter, requests(), f.deposed)
+	c.Expect(f.voter.Has(cmd), "%v sent %d requests to %v, and had still not replaced its %d conflicting entries.",
+		f.voter, requests(), f.deposed, entries)
 }
 
 func idleCatchUp(c *rig.Cluster) {
@@ -212,7 +226,7 @@ func expectCatchUp(c *rig.Cluster, leader, follower *rig.Server, index int) {
 		ok := c.Within(commitLimit, func() bool { return follower.Applied >= index })
 		c.Require(ok || leader.Term == term, leaderChanged)
 		return ok
-	}, "%v did not apply index %d", follower, index)
+	}, "Without a new command, %v did not bring %v up to index %d", leader, follower, index)
 }
 
 func snapshotOfAppliedIndex(c *rig.Cluster) {
@@ -220,7 +234,10 @@ func snapshotOfAppliedIndex(c *rig.Cluster) {
 	durableSnapshot(c, last-1, c.Servers...)
 	c.Test("The services take another snapshot, of all that they have applied.")
 	snapshot(c, last, c.Servers...)
-	expectSaved(c, last, c.Servers...)
+	for _, s := range c.Servers {
+		c.Expect(c.Within(time.Second, func() bool { return s.SavedSnapshot() >= last }),
+			"%v did not save the snapshot of index %d, the last that it had applied.", s, last)
+	}
 }
 
 func pausedService(c *rig.Cluster) {
@@ -229,7 +246,9 @@ func pausedService(c *rig.Cluster) {
 	leader.PauseService()
 	for range 4 {
 		cmd := c.GoStart(leader)
-		c.Expect(c.Within(2*time.Second, func() bool { return cmd.Returned }), "Start on %v did not return within 2 s.", leader)
+		if !c.Within(2*time.Second, func() bool { return cmd.Returned }) {
+			c.Fail(nil, rig.Facts{Blocked: "Start"}, "Start on %v did not return for 2 s while its service was not reading applyCh.", leader)
+		}
 		c.Sleep(heartbeat)
 	}
 }

@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -37,7 +38,8 @@ func minorityCommit(c *rig.Cluster) {
 	minority := append([]*rig.Server{leader}, followers[:len(c.Servers)/2-1]...)
 	c.Test("%s are isolated, and %v starts two commands.", names(without(followers, minority...)...), leader)
 	c.Connect(minority...)
-	expectUncommitted(c, start(c, leader, 2), "no majority had received it")
+	reason := fmt.Sprintf("at most %d of %d servers had received it", len(minority), len(c.Servers))
+	expectUncommitted(c, start(c, leader, 2), reason)
 }
 
 func majorityCommit(toOthers rig.Action, fate string) func(*rig.Cluster) {

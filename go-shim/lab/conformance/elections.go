@@ -45,7 +45,7 @@ func expectRequest(c *rig.Cluster, s *rig.Server) {
 	since := time.Now()
 	c.Eventually(func() bool {
 		return c.Within(timerLimit, func() bool { return s.LastSent.After(since) })
-	}, "%v sent no request", s)
+	}, "%v was isolated, and sent no vote request", s)
 }
 
 func electionTimeout(c *rig.Cluster) {
@@ -87,7 +87,7 @@ func minorityElection(c *rig.Cluster) {
 	c.Boot(minority...)
 	var leader *rig.Server
 	c.Within(5*time.Second, func() bool { leader = leaderOf(minority...); return leader != nil })
-	c.Expect(leader == nil, "GetState on %v reported that it is the leader.", leader)
+	c.Expect(leader == nil, "%v became the leader, although only %d of %d servers were running.", leader, len(minority), len(c.Servers))
 }
 
 func firstElection(n int) func(*rig.Cluster) {
@@ -125,9 +125,12 @@ func watchTerm(c *rig.Cluster, leader *rig.Server, followers ...*rig.Server) {
 // expectSameLeader expects that the leader still leads a term, and that the followers are in it.
 func expectSameLeader(c *rig.Cluster, term int, leader *rig.Server, followers ...*rig.Server) {
 	for _, s := range followers {
-		c.Expect(s.Term <= term, "%v had left term %d, whose leader was %v. %s", s, term, leader, describeHeartbeats(c.Requests(leader, s), term))
+		if s.Term > term {
+			c.Fail(nil, rig.Facts{LeftTerm: true}, "%v had left term %d, whose leader was %v. %s",
+				s, term, leader, describeHeartbeats(c.Requests(leader, s), term))
+		}
 	}
-	c.Expect(leader.Leads && leader.Term == term, "%v no longer led term %d. %s", leader, term, c.States())
+	c.Expect(leader.Leads && leader.Term == term, "%v no longer led term %d, although it reached a majority.", leader, term)
 	for _, s := range followers {
 		c.Expect(s.Term == term, "%v was still in term %d, and its leader %v in term %d.", s, s.Term, leader, term)
 	}
@@ -196,7 +199,7 @@ func higherTermRequest(c *rig.Cluster) {
 	term := leader.Term
 	c.Test("The requests of %v, the leader of term %d, reach %v.", leader, term, deposed)
 	c.Link(leader, deposed, rig.Pass, rig.Drop)
-	c.Require(heardFrom(c, leader, deposed), "the leader sent no heartbeat")
+	c.Require(heardFrom(c, leader, deposed), noHeartbeat)
 	c.Eventually(func() bool {
 		return c.Within(time.Second, func() bool { return deposed.Term >= term && !deposed.Leads })
 	}, "%v did not become a follower in term %d", deposed, term)
@@ -212,7 +215,7 @@ func defeated(c *rig.Cluster) (winner, loser, voter *rig.Server) {
 	c.Link(loser, voter, rig.Drop, rig.Drop)
 	c.Lose(c.Held(loser, voter)...)
 	wins(c, winner, voter, rig.Pass)
-	c.Require(heardFrom(c, winner, loser), "the leader sent no heartbeat")
+	c.Require(heardFrom(c, winner, loser), noHeartbeat)
 	c.Sleep(instant)
 	c.Refresh(c.Servers...)
 	c.Require(winner.Term == term && leads(winner, c.Servers...), "the second candidate timed out too early")

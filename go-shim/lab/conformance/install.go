@@ -49,11 +49,12 @@ func compacted(c *rig.Cluster, kept int) (leader, follower, empty *rig.Server, i
 
 func install(kept int) func(*rig.Cluster) {
 	return func(c *rig.Cluster) {
-		_, _, empty, _ := compacted(c, kept)
+		leader, _, empty, index := compacted(c, kept)
+		c.Assume(leader.SavedSnapshot() == index, "a snapshot was not saved")
 		c.Test("%v starts with an empty log, and the cluster is given a new command.", empty)
 		c.Boot(empty)
 		expectAgreement(c, c.Servers...)
-		c.Require(empty.Installed > 0, "no snapshot was installed")
+		c.Require(empty.Installed > 0, "no snapshot was installed") // the entries may have reached it instead
 	}
 }
 

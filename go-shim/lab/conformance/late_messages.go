@@ -33,6 +33,7 @@ func deposedLeaderSends(c *rig.Cluster) {
 	c.Test("The requests of %v, which still leads term %d, reach %v. The replies are lost.", f.deposed, f.deposed.Term, f.voter)
 	c.IsolateAll()
 	c.Link(f.deposed, f.voter, rig.Pass, rig.Drop)
+	c.Assume(heardFrom(c, f.deposed, f.voter), noHeartbeat)
 	c.Sleep(2 * heartbeat)
 	expose(c, f.deposed, f.voter)
 }
@@ -89,8 +90,9 @@ func lateAck(c *rig.Cluster) {
 	c.IsolateAll()
 	unsent := start(c, leader, 3)
 	c.Require(firstApplied(unsent) == nil, "an isolated leader committed a command")
+	replies := delayed(c, leader, follower)
 	c.Test("The reply arrives.")
-	c.Release(c.Held(leader, follower)...)
+	c.Release(replies...)
 	expectUncommitted(c, unsent, "no other server had received it")
 }
 
@@ -108,6 +110,7 @@ func lateRejections(c *rig.Cluster) {
 	c.Connect(leader, behind)
 	c.Release(held[len(held)-1])
 	commit(c, leader, 1, leader, behind)
+	c.Assume(len(c.Held(leader, behind)) > 0, noReply)
 	c.Test("The earlier replies arrive, and %v and %v are given a new command.", leader, behind)
 	c.Release(c.Held(leader, behind)...)
 	c.Sleep(heartbeat)

@@ -24,7 +24,7 @@ func lastHeartbeat(c *rig.Cluster, leader, to *rig.Server) *rig.Request {
 	first := firstMethod(c, leader, to)
 	asksForVote := func(r *rig.Request) bool { return r.Method() == first || strings.Contains(r.Method(), "Vote") }
 	requests := except(c.Requests(leader, to), func(r *rig.Request) bool { return !r.ByLeader || hasSnapshot(r) })
-	c.Require(len(requests) > 0, "the leader sent no heartbeat")
+	c.Require(len(requests) > 0, noHeartbeat)
 	for _, isUnlikely := range []func(*rig.Request) bool{asksForVote, lacksTerm} {
 		if rest := except(requests, isUnlikely); len(rest) > 0 {
 			requests = rest

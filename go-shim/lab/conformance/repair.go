@@ -135,14 +135,15 @@ func ackOfHeartbeat(c *rig.Cluster) {
 	f := forked(c, 3, 0)
 	c.Step("%v receives a heartbeat of %v. The reply is delayed.", f.deposed, f.leader)
 	c.Link(f.leader, f.deposed, rig.Pass, rig.Hold)
-	c.Require(heardFrom(c, f.leader, f.deposed), "the leader sent no heartbeat")
+	c.Require(heardFrom(c, f.leader, f.deposed), noHeartbeat)
 	c.Sleep(instant) // the reply reaches the link
 	c.Step("%v is isolated, and appends three commands.", f.leader)
 	c.IsolateAll()
 	unsent := start(c, f.leader, 3)
 	c.Sleep(instant)
 	c.Require(firstApplied(unsent) == nil, "an isolated leader committed a command")
+	replies := delayed(c, f.leader, f.deposed)
 	c.Test("The reply arrives.")
-	c.Release(c.Held(f.leader, f.deposed)...)
+	c.Release(replies...)
 	expectUncommitted(c, unsent, "no other server had received it")
 }

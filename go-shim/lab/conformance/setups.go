@@ -70,10 +70,22 @@ func forkFrom(c *rig.Cluster, first *rig.Server, stale, committed int) fork {
 	return f
 }
 
+// exchanged waits until a server has handled a wanted request that the sender sends from now on.
+func exchanged(c *rig.Cluster, from, to *rig.Server, isWanted func(*rig.Request) bool) bool {
+	before := len(c.Requests(from, to))
+	return c.Within(time.Second, func() bool {
+		return slices.ContainsFunc(c.Requests(from, to)[before:], func(r *rig.Request) bool { return r.Handled && isWanted(r) })
+	})
+}
+
 // heardFrom waits until a server has handled a request that the leader sends from now on.
 func heardFrom(c *rig.Cluster, leader, s *rig.Server) bool {
-	before := len(c.Requests(leader, s))
-	return c.Within(time.Second, func() bool {
-		return slices.ContainsFunc(c.Requests(leader, s)[before:], func(r *rig.Request) bool { return r.ByLeader && r.Handled })
-	})
+	return exchanged(c, leader, s, func(r *rig.Request) bool { return r.ByLeader })
+}
+
+// delayed returns the calls whose request or reply the network holds. A scenario that delivers them needs one.
+func delayed(c *rig.Cluster, from, to *rig.Server) []*rig.Request {
+	held := c.Held(from, to)
+	c.AppliesIf(len(held) > 0, noReply)
+	return held
 }

@@ -25,17 +25,28 @@ const (
 	leaderChanged = "the leader changed unexpectedly"
 	needsTerms    = "a server that cannot win did not raise its term, as with PreVote"
 	noSnapshot    = "no snapshot was sent"
+	noHeartbeat   = "the leader sent no heartbeat"
 	noReply       = "no request was sent whose reply could be delayed"
 	steppedDown   = "an isolated leader stepped down, as with CheckQuorum"
 )
 
-// names lists servers in a sentence.
-func names(servers ...*rig.Server) string {
+// group is several servers in the text of a step or an observation.
+type group []*rig.Server
+
+func names(servers ...*rig.Server) group {
+	sorted := slices.Clone(servers)
+	slices.SortFunc(sorted, func(a, b *rig.Server) int { return a.ID - b.ID })
+	return sorted
+}
+
+// Servers lets the cluster record them as facts.
+func (g group) Servers() []*rig.Server { return g }
+
+func (g group) String() string {
 	var all []string
-	for _, s := range servers {
+	for _, s := range g {
 		all = append(all, s.String())
 	}
-	slices.Sort(all)
 	if len(all) == 1 {
 		return all[0]
 	}
@@ -191,8 +202,12 @@ func expectAgreement(c *rig.Cluster, servers ...*rig.Server) {
 // committed entry, the new one takes its index, which violates an invariant.
 func expose(c *rig.Cluster, servers ...*rig.Server) {
 	c.Expose("Only %s are connected, and are given a new command.", names(servers...))
-	ok := agree(c, servers...)
-	c.ExpectProgress(ok, "%s did not all apply a new command within %v. %s", names(servers...), electionLimit, c.States())
+	expectProgress(c, servers...)
+}
+
+// expectProgress is expectAgreement for a routine step, whose failure says nothing about the scenario's rule.
+func expectProgress(c *rig.Cluster, servers ...*rig.Server) {
+	c.ExpectProgress(agree(c, servers...), "%s did not all apply a new command within %v.", names(servers...), electionLimit)
 }
 
 func expectElection(c *rig.Cluster, servers ...*rig.Server) {

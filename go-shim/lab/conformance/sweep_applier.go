@@ -62,6 +62,7 @@ func (b *backlog) addSnapshot() {
 		return slices.ContainsFunc(c.Requests(others[0], s), isNew) || slices.ContainsFunc(c.Requests(others[1], s), isNew)
 	})
 	b.hadSnapshot = b.hadSnapshot || wasSent
+	c.Assume(b.hadSnapshot, noSnapshot)
 	c.Sleep(2 * instant)
 }
 
@@ -97,7 +98,6 @@ func heldBeforeApply(c *rig.Cluster) {
 		pause.End()
 		expectAgreement(c, c.Servers...)
 	}
-	c.AppliesIf(b.hadSnapshot, noSnapshot)
 }
 
 // oneMessageAtATime lets snapshots arrive while the applier waits to send a snapshot, and a command of a batch.
@@ -122,5 +122,4 @@ func oneMessageAtATime(c *rig.Cluster) {
 		s.ResumeService()
 		expectAgreement(c, c.Servers...)
 	}
-	c.AppliesIf(b.hadSnapshot, noSnapshot)
 }

@@ -86,14 +86,13 @@ func installAtEachIndex(slowService bool) func(*rig.Cluster) {
 			}
 		}
 		c.EndRounds()
-		wasSent := slices.ContainsFunc(c.Requests(leader, s), hasSnapshot)
+		c.Assume(slices.ContainsFunc(c.Requests(leader, s), hasSnapshot), noSnapshot)
 		if slowService {
 			c.Test("The service of %v continues, and calls Snapshot after every command.", s)
 			s.SnapshotEvery = 1
 			s.ResumeService()
 		}
 		expectRecovery(c, s)
-		c.AppliesIf(wasSent, noSnapshot)
 	}
 }
 
@@ -238,18 +237,18 @@ func (p rejection) run(c *rig.Cluster) {
 func compactBeforeReplies(c *rig.Cluster, leader, s *rig.Server, index int) {
 	c.Link(leader, s, rig.Drop, rig.Hold)
 	snapshot(c, index, leader)
-	c.Test("The replies of %v arrive. Then only %v and %[1]v are connected, and are given a new command.", s, leader)
 	c.Require(leader.Leads, leaderChanged)
 	term, wasFollowed := leader.Term, leads(leader, s)
 	replies := c.Held(leader, s)
+	c.Assume(len(replies) > 0, noReply)
+	c.Test("Any delayed replies of %v arrive. Then only %v and %[1]v are connected, and are given a new command.", s, leader)
 	c.Release(replies...)
 	c.Sleep(instant)
 	c.Refresh(leader)
-	if wasFollowed {
+	if wasFollowed && len(replies) > 0 {
 		checkStillLeads(c, leader, term)
 	}
 	expectAgreement(c, leader, s)
-	c.AppliesIf(len(replies) > 0, noReply)
 }
 
 func compactionOvertakesAck(c *rig.Cluster) {

@@ -64,8 +64,8 @@ func conflictingInstalls(c *rig.Cluster) {
 		c.Test("The requests of %v reach %v, whose stale entries are at indexes %d to %d.", f.leader, s, f.stale[0].Index, f.stale[stale-1].Index)
 		c.Link(f.leader, s, rig.Pass, rig.Pass)
 		c.Within(2*heartbeat, func() bool { return s.Applied >= index })
-		expectRecovery(c, s)
 		wasSent = wasSent || slices.ContainsFunc(c.Requests(f.leader, s), hasSnapshot)
+		c.Assume(wasSent, noSnapshot)
+		expectRecovery(c, s)
 	}
-	c.AppliesIf(wasSent, noSnapshot)
 }

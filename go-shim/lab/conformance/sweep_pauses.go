@@ -63,7 +63,7 @@ func deposedBeforeLock(c *rig.Cluster) {
 		c.NextRound()
 		leader, _ = currentLeader(c)
 		c.Step("The goroutines of the leader, %v, are held before Lock at %s.", leader, site)
-		deposeDuring(c, c.PauseAtLock(leader, site), leader)
+		expectRecheck(c, c.PauseAtLock(leader, site), leader)
 	}
 }
 
@@ -72,6 +72,9 @@ func deposedBeforeEncoding(c *rig.Cluster) {
 	c.Step("The goroutines of the leader, %v, are held in Call, before it encodes their arguments.", leader)
 	pause := c.PauseAtCall(leader)
 	deposeDuring(c, pause, leader)
+	c.AppliesIf(pause.Held > 0, "no goroutine could be held in Call")
+	resume(c, pause, leader)
+	expectProgress(c, c.Servers...)
 	c.Expect(pause.Changed == "", "The arguments that %v had passed to %s changed before Call encoded them.", leader, pause.Changed)
 }
 
@@ -88,7 +91,7 @@ func deposedBeforeSendingSnapshot(c *rig.Cluster) {
 			leader, _ = needsSnapshot(c)
 		}
 		c.Step("The goroutines of the leader, %v, are held before Lock at %s.", leader, site)
-		deposeDuring(c, c.PauseAtLock(leader, site), leader)
+		expectRecheck(c, c.PauseAtLock(leader, site), leader)
 	}
 }
 
@@ -101,10 +104,11 @@ func needsSnapshot(c *rig.Cluster) (leader, follower *rig.Server) {
 	return leader, followers[0]
 }
 
-// deposeDuring replaces a leader and the end of its log while some of its goroutines are held, and then ends
-// the pause. It waits for nothing that the held goroutines might block.
-func deposeDuring(c *rig.Cluster, pause *rig.Pause, old *rig.Server) {
-	commands := []*rig.Command{c.GoStart(old)}
+// deposeDuring replaces a leader and the end of its log while some of its goroutines are held. It returns the
+// new leader, its voter, and the commands that the old one was given. It waits for nothing that the held goroutines
+// might block.
+func deposeDuring(c *rig.Cluster, pause *rig.Pause, old *rig.Server) (leader, voter *rig.Server, commands []*rig.Command) {
+	commands = []*rig.Command{c.GoStart(old)}
 	c.Within(heartbeat, func() bool { return pause.Held > 0 })
 	c.IsolateAll()
 	for range 3 {
@@ -116,24 +120,35 @@ func deposeDuring(c *rig.Cluster, pause *rig.Pause, old *rig.Server) {
 	c.Link(leader, old, rig.Pass, rig.Pass)
 	last := commit(c, leader, 1, leader)
 	c.Within(heartbeat, func() bool { return old.Applied >= last })
-	const usurped = "%v called %s with term %d, whose leader is %v."
-	if r := requestAsLeader(c, old, leader, voters[0], term); r != nil {
-		c.Test("Before any held goroutine continues, another goroutine of %v has sent a request.", old)
-		c.Blame(r, usurped, old, r.Method(), term, leader)
-	}
+	c.Require(leader.Term == term, leaderChanged)
+	return leader, voters[0], commands
+}
 
+// resume ends the pause of a deposed leader.
+func resume(c *rig.Cluster, pause *rig.Pause, old *rig.Server) {
 	c.Test("The goroutines of %v continue, and all servers are connected.", old)
 	c.Connect(c.Servers...)
 	pause.End()
 	c.Sleep(2 * instant)
+}
+
+// expectRecheck deposes a leader during a pause, and expects that it never acts as the leader of the new term.
+func expectRecheck(c *rig.Cluster, pause *rig.Pause, old *rig.Server) {
+	const usurped = "%v called %s with term %d, whose leader is %v."
+	leader, voter, commands := deposeDuring(c, pause, old)
+	term := leader.Term
+	if r := requestAsLeader(c, old, leader, voter, term); r != nil {
+		c.Test("Before any held goroutine continues, another goroutine of %v has sent a request.", old)
+		c.Blame(r, usurped, old, r.Method(), term, leader)
+	}
+	resume(c, pause, old)
 	for _, cmd := range commands {
 		c.Expect(!cmd.Accepted || cmd.Term != term, "Start on %v accepted %v in term %d, whose leader is %v.", old, cmd, term, leader)
 	}
-	if r := requestAsLeader(c, old, leader, voters[0], term); r != nil {
+	if r := requestAsLeader(c, old, leader, voter, term); r != nil {
 		c.Blame(r, usurped, old, r.Method(), term, leader)
 	}
-	ok := agree(c, c.Servers...)
-	c.ExpectProgress(ok, "%s did not all apply a new command within %v. %s", names(c.Servers...), electionLimit, c.States())
+	expectProgress(c, c.Servers...)
 }
 
 // requestAsLeader returns a heartbeat or a snapshot that a deposed leader has sent with its successor's term, or nil.

@@ -77,7 +77,7 @@ func (d *delayedCalls) arrive(replies ...*rig.Request) {
 
 // checkStillLeads is for a leader that reaches a majority, and has just received a reply.
 func checkStillLeads(c *rig.Cluster, s *rig.Server, term int) {
-	c.Advise(keepsLeading, s.Leads || s.Term != term, "%v stopped leading after the reply, but stayed in term %d.", s, term)
+	c.Advise(keepsLeading, s.Leads || s.Term != term, "%v stopped leading after a delayed reply, but stayed in term %d.", s, term)
 }
 
 // sweep takes the sender, which leads, through all roles. It receives replies in each.
@@ -105,8 +105,8 @@ func (d *delayedCalls) sweep() {
 	appoint(c, rig.Pass, s, voters[0], leader)
 	c.Sleep(instant)
 	d.arrive(oldAtLeader, d.answer(0))
+	c.Assume(len(d.terms) > 0, noReply)
 	expectAgreement(c, c.Servers...)
-	c.AppliesIf(len(d.terms) > 0, noReply)
 }
 
 func voteReplyTerms(c *rig.Cluster) {
@@ -159,9 +159,10 @@ func higherTermVoteReply(c *rig.Cluster) {
 	c.Test("%v starts. Its vote request reaches %v, which is in term %d, and the reply arrives.", s, peer, term)
 	c.Link(s, peer, rig.Pass, rig.Pass)
 	c.Boot(s)
-	c.Require(c.Within(timerLimit, func() bool { return len(c.Requests(s, peer)) > 0 }), "no server started an election")
+	isHandled := func(r *rig.Request) bool { return r.Handled }
+	c.Require(c.Within(timerLimit, func() bool { return slices.ContainsFunc(c.Requests(s, peer), isHandled) }), "no server started an election")
 	adopted := c.Within(heartbeat, func() bool { return s.Term >= term })
-	c.Expect(adopted, "%v was still in term %d after the reply.", s, s.Term)
+	c.Expect(adopted, "%v stayed in term %d after a reply to its vote request from a server in term %d.", s, s.Term, term)
 }
 
 func higherTermSnapshotReply(c *rig.Cluster) {
@@ -172,6 +173,6 @@ func higherTermSnapshotReply(c *rig.Cluster) {
 	c.AppliesIf(s.Leads, steppedDown)
 	c.Test("The snapshot of %v reaches %v, which is in term %d, and the reply arrives.", s, peer, peer.Term)
 	c.Link(s, peer, rig.Pass, rig.Pass)
-	c.Eventually(func() bool { return c.Within(3*time.Second, func() bool { return !s.Leads }) }, "%v did not step down", s)
-	c.AppliesIf(slices.ContainsFunc(c.Requests(s, peer), hasSnapshot), noSnapshot)
+	c.AppliesIf(exchanged(c, s, peer, hasSnapshot), noSnapshot)
+	expectStepDown(c, s, installSnapshot)
 }

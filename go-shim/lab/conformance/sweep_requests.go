@@ -77,7 +77,7 @@ func (kind rpcKind) atNonLeaders(c *rig.Cluster) {
 		kind.expectHandled(c, r, position.role)
 		if position.role == asCandidate && before == olderVote.Term && r == older {
 			granted, _ := c.Deliver(olderVote).Granted()
-			c.Advise(keepsOwnVote, !granted, "%v had voted for itself in term %d. After the %s it also voted for %v.", s, before, kind, first)
+			c.Advise(keepsOwnVote, !granted, "%v had voted for itself in term %d. After a %s of that term, it also voted for %v.", s, before, kind, first)
 		}
 		if r.Term <= before {
 			kind.checkTimer(c, r)
@@ -150,9 +150,9 @@ func (kind rpcKind) checkTimer(c *rig.Cluster, r *rig.Request) {
 		c.Within(interval, timedOut)
 	}
 	if isOutdated {
-		c.Advise(timerResets, timedOut(), "%v started no election in term %d while that %s kept arriving for %v.", s, term, kind, limit)
+		c.Advise(timerResets, timedOut(), "%v started no election for %v while a %s of an earlier term kept arriving.", s, limit, kind)
 	} else {
-		c.Advise(timerRestarts, !timedOut(), "%v left term %d, although that %s kept arriving every %v.", s, term, kind, interval)
+		c.Advise(timerRestarts, !timedOut(), "%v left term %d, although a %s of that term kept arriving every %v.", s, term, kind, interval)
 	}
 }
 
@@ -183,9 +183,10 @@ func rivalAsksLeader(c *rig.Cluster) {
 	c.Boot(voter)
 	wins(c, winner, voter, rig.Pass)
 	c.Require(loser.Term == winner.Term, "the second candidate timed out too early")
+	requests := delayed(c, loser, winner)
 	c.Test("%v, the leader of term %d, receives the vote request of %v for that term.", winner, winner.Term, loser)
 	term := winner.Term
-	c.Release(c.Held(loser, winner)...)
+	c.Release(requests...)
 	c.Sleep(2 * instant)
-	c.Advise(keepsLeading, winner.Leads || winner.Term != term, "%v stopped leading after the request, but stayed in term %d.", winner, term)
+	c.Advise(keepsLeading, winner.Leads || winner.Term != term, "%v stopped leading after a vote request of its own term, %d.", winner, term)
 }

@@ -115,8 +115,9 @@ func heldVote(c *rig.Cluster, candidate, voter *rig.Server) (term int) {
 }
 
 func expectVoteIgnored(c *rig.Cluster, candidate, voter *rig.Server, term int) {
+	replies := delayed(c, candidate, voter)
 	c.Test("%v is in term %d when the reply of term %d arrives.", candidate, candidate.Term, term)
-	c.Release(c.Held(candidate, voter)...)
+	c.Release(replies...)
 	c.Expect(!c.Within(heartbeat, func() bool { return candidate.Leads }),
 		"%v became the leader of term %d, in which no server had received its vote request.", candidate, candidate.Term)
 }

@@ -3,7 +3,6 @@ package rig
 import (
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,7 +32,8 @@ type Cluster struct {
 	phase    Kind // SetUp or Tested
 	started  bool // a call of Make has returned
 	ended    bool
-	awaited  string // the failure that Eventually would report
+	awaited  *Facts // the failure that Eventually would report
+	unmet    string // why the premise of Assume does not hold
 	violated map[*Rule]bool
 	leaders  map[int]*Server // by term
 
@@ -77,7 +77,7 @@ func (c *Cluster) Run(scenario func(*Cluster)) {
 		}
 	}()
 	scenario(c)
-	c.end(Passed, "")
+	c.conclude(Record{Kind: Passed})
 }
 
 func (c *Cluster) record(r Record) {
@@ -88,9 +88,11 @@ func (c *Cluster) record(r Record) {
 	}
 }
 
-// end writes the last record. The scenario stops at its next wait.
-func (c *Cluster) end(kind Kind, text string) {
-	c.record(Record{Kind: kind, Text: text})
+func (c *Cluster) end(kind Kind, text string) { c.finish(Record{Kind: kind, Text: text}) }
+
+// finish writes the last record. The scenario stops at its next wait.
+func (c *Cluster) finish(last Record) {
+	c.record(last)
 	c.ended = true
 	c.wake()
 }
@@ -101,36 +103,23 @@ func (c *Cluster) stopIfEnded() {
 	}
 }
 
-// report records the first violation of an invariant. The scenario continues.
-func (c *Cluster) report(invariant *Rule, format string, args ...any) {
-	if !c.violated[invariant] {
-		c.violated[invariant] = true
-		c.record(Record{Kind: Violated, Invariant: invariant.ID, Text: fmt.Sprintf(format, args...)})
-	}
-}
-
-// violate reports a violation and ends the scenario.
-func (c *Cluster) violate(invariant *Rule, format string, args ...any) {
-	c.report(invariant, format, args...)
-	c.end(Unreached, "another finding ended the scenario")
-}
-
 // Step adds a sentence to the run's journal that describes what the scenario does next. The
 // arguments are as for fmt.Sprintf.
 func (c *Cluster) Step(format string, args ...any) {
-	c.step(Record{Text: fmt.Sprintf(format, args...)})
+	c.step(Record{}, format, args...)
 }
 
 // Expose is like [Cluster.Step], for a step that only brings to light what an earlier one did. A finding shows
 // the lines of that earlier step.
 func (c *Cluster) Expose(format string, args ...any) {
-	c.step(Record{Text: fmt.Sprintf(format, args...), Exposes: true})
+	c.step(Record{Exposes: true}, format, args...)
 }
 
-func (c *Cluster) step(r Record) {
+func (c *Cluster) step(r Record, format string, args ...any) {
 	c.stopIfEnded()
 	c.sinceProgress = 0
-	r.Kind = c.phase
+	r.Kind, r.Facts = c.phase, Facts{}.with(format, args...)
+	r.Text = r.Facts.Brief
 	c.record(r)
 }
 
@@ -140,7 +129,7 @@ func (c *Cluster) step(r Record) {
 // several positions calls it for each.
 func (c *Cluster) Test(format string, args ...any) {
 	c.phase = Tested
-	c.step(Record{Text: fmt.Sprintf(format, args...), Begins: true})
+	c.step(Record{Begins: true}, format, args...)
 }
 
 // NextRound begins a round of a sweep, which must bring its own faults to light. A finding in a round leaves
@@ -152,72 +141,6 @@ func (c *Cluster) NextRound() {
 
 // EndRounds begins steps that can bring a fault of any round to light.
 func (c *Cluster) EndRounds() { c.round = 0 }
-
-// Require checks a precondition of the scenario. If ok is false, it ends the scenario as
-// [Unreached], which is not a failure of the Raft. Do not name a server in the reason, because the
-// report groups runs whose reasons have the same text.
-func (c *Cluster) Require(ok bool, reason string) {
-	if !ok {
-		c.end(Unreached, reason)
-	}
-	c.stopIfEnded()
-}
-
-// AppliesIf is [Cluster.Require] for a premise that some correct designs never meet. A check can pass even if
-// all its scenarios end here.
-func (c *Cluster) AppliesIf(ok bool, reason string) {
-	if !ok {
-		c.record(Record{Kind: Unreached, Text: reason, Exempt: true})
-		c.ended = true
-	}
-	c.stopIfEnded()
-}
-
-// Expect ends the scenario as [Failed] if ok is false. format and args give the failure message,
-// which should state what was observed and not guess at the cause.
-func (c *Cluster) Expect(ok bool, format string, args ...any) {
-	if !ok {
-		c.end(Failed, fmt.Sprintf(format, args...))
-	}
-	c.stopIfEnded()
-}
-
-// Blame ends the scenario as [Failed] because of a request. The finding shows the line that sent it.
-func (c *Cluster) Blame(r *Request, format string, args ...any) {
-	term, _ := r.TermField()
-	offender := Call{From: r.From.ID, To: r.To.ID, Term: term, Method: r.method}
-	c.record(Record{Kind: Failed, Text: fmt.Sprintf(format, args...), Offender: offender})
-	c.ended = true
-	c.stopIfEnded()
-}
-
-// Advise reports a deviation from a rule that is only advice, unless ok is true. The scenario continues.
-func (c *Cluster) Advise(advice *Rule, ok bool, format string, args ...any) {
-	if !ok {
-		c.report(advice, format, args...)
-	}
-}
-
-// Eventually checks that something happens in time. The callback should wait for the event, and
-// report whether it happened. If it did not, the scenario ends as [Failed]. The failure message is
-// built from format and args, followed by the elapsed time and the servers' states.
-func (c *Cluster) Eventually(attempt func() bool, format string, args ...any) {
-	begin := time.Now()
-	c.awaited = fmt.Sprintf(format, args...)
-	ok := attempt()
-	c.Expect(ok, "%s within %v. %s", c.awaited, time.Since(begin).Round(time.Second/10), c.States())
-	c.awaited = ""
-}
-
-// ExpectProgress is like [Cluster.Expect], for routine steps such as committing a command. If ok is
-// false, it reports a violation of the general rule [Progress]. It does not blame the rule that the
-// scenario tests, because many other bugs can make such a step fail.
-func (c *Cluster) ExpectProgress(ok bool, format string, args ...any) {
-	if !ok {
-		c.violate(Progress, format, args...)
-	}
-	c.stopIfEnded()
-}
 
 func (c *Cluster) wake() {
 	select {
@@ -266,27 +189,6 @@ func (c *Cluster) spawn(f func()) {
 		c.wake()
 		c.mu.Unlock()
 	}()
-}
-
-// States returns a sentence that gives each running server's term, whether it is the leader, and
-// how far it has applied the log.
-func (c *Cluster) States() string {
-	var states []string
-	for id := range c.Servers {
-		s := c.server(id)
-		if !s.Up() {
-			continue
-		}
-		state := fmt.Sprintf("%v is in term %d", s, s.Term)
-		if s.Leads {
-			state = fmt.Sprintf("%v leads term %d", s, s.Term)
-		}
-		if len(c.commands) > 0 {
-			state += fmt.Sprintf(" and has applied up to index %d", s.Applied)
-		}
-		states = append(states, state)
-	}
-	return strings.Join(states, "; ") + "."
 }
 
 func (c *Cluster) server(id int) *Server {

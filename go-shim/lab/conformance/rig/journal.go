@@ -31,8 +31,9 @@ type Record struct {
 	Exposes   bool   // the step only brings to light what an earlier step did
 	Round     int    // the round of a sweep, counting from 1; 0 outside the rounds
 	Restarted bool   // a server has restarted with its persister, in this round if there is one
-	Exempt    bool   // if Kind is Unreached, the scenario does not apply to the design of this Raft
+	Exempt    bool   // the scenario does not apply to this Raft, which has not met its premise
 	Offender  Call   // if Kind is Failed, the request that the Raft must not have sent, if any
+	Facts     *Facts // of a step or an observation
 }
 
 // Call identifies the first request with a method and a term from one server to another.

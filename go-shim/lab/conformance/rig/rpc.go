@@ -44,7 +44,7 @@ func (c *Cluster) exchange(sender *incarnation, r *Request, args, reply any) boo
 	}
 	var err error
 	if r.args, r.Size, err = c.codec.clone(args); err != nil {
-		c.violate(validRPC, "The arguments that %v passed to %s cannot be sent: %v.", sender, r.method, err)
+		c.violate(validRPC, Facts{}, "The arguments that %v passed to %s cannot be sent: %v.", sender, r.method, err)
 		return false
 	}
 	action := c.travel(sender, r)
@@ -64,7 +64,7 @@ func (c *Cluster) exchange(sender *incarnation, r *Request, args, reply any) boo
 		return false
 	}
 	if _, err := c.codec.transfer(result, reply); err != nil {
-		c.violate(validRPC, "The reply to %s cannot be stored in the %T that %v passed: %v.", r.method, reply, sender, err)
+		c.violate(validRPC, Facts{}, "The reply to %s cannot be stored in the %T that %v passed: %v.", r.method, reply, sender, err)
 		return false
 	}
 	return true
@@ -165,7 +165,7 @@ func (c *Cluster) dispatch(receiver *incarnation, r *Request) any {
 	}
 	handler, args, err := c.resolve(receiver.raft, r)
 	if err != nil {
-		c.violate(validRPC, "%v called %s, but %v.", r.From, r.method, err)
+		c.violate(validRPC, Facts{}, "%v called %s, but %v.", r.From, r.method, err)
 		return nil
 	}
 	reply := reflect.New(handler.Type().In(1).Elem())
@@ -183,7 +183,7 @@ func (c *Cluster) dispatch(receiver *incarnation, r *Request) any {
 	c.countRequest()
 	result, _, err := c.codec.clone(reply.Interface())
 	if err != nil {
-		c.violate(validRPC, "The reply of %v to %s cannot be sent: %v.", r.To, r.method, err)
+		c.violate(validRPC, Facts{}, "The reply of %v to %s cannot be sent: %v.", r.To, r.method, err)
 	}
 	return result
 }
@@ -215,10 +215,10 @@ func (c *Cluster) resolve(receiver raft, r *Request) (handler, args reflect.Valu
 func (c *Cluster) countRequest() {
 	switch c.sinceProgress++; {
 	case c.sinceProgress < stormSize:
-	case c.awaited != "":
-		c.end(Failed, fmt.Sprintf("%s while the servers handled %d requests. %s", c.awaited, stormSize, c.States()))
+	case c.awaited != nil:
+		c.giveUp(fmt.Sprintf("while the servers handled %d requests", stormSize))
 	default:
-		c.violate(requestStorm, "The servers handled %d requests during one step, and applied no command.", stormSize)
+		c.violate(requestStorm, Facts{}, "The servers handled %d requests during one step, and applied no command.", stormSize)
 	}
 }
 

@@ -178,9 +178,11 @@ func (in *incarnation) call(method string, f func()) {
 		case in.isPaused() || time.Since(in.resumed) < callTimeout:
 			watchdog.Reset(callTimeout) // the labs allow a Raft to wait for its service
 		case in.lastCall == "":
-			c.violate(CallsReturn, "%s on %v did not return within %v.", method, in, callTimeout)
+			c.violate(CallsReturn, Facts{Blocked: method}, "%s on %v did not return within %v.", method, in, callTimeout)
 		default:
-			c.violate(CallsReturn, "%s on %v did not return within %v. The last other call that returned on %[2]v was %[4]s.", method, in, callTimeout, in.lastCall)
+			c.violate(CallsReturn, Facts{Blocked: method},
+				"%s on %v did not return within %v. The last other call that returned on %[2]v was %[4]s.",
+				method, in, callTimeout, in.lastCall)
 		}
 	})
 	in.run(f)
@@ -221,10 +223,10 @@ func (in *incarnation) setState(term int, leads bool) {
 		return
 	}
 	if in.known && term < in.Term {
-		c.violate(termIncreases, "GetState on %v returned term %d, and later term %d.", in, in.Term, term)
+		c.violate(termIncreases, Facts{}, "GetState on %v returned term %d, and later term %d.", in, in.Term, term)
 	}
 	if other := c.leaders[term]; leads && other != nil && other != in.Server {
-		c.violate(electionSafety, "GetState on %v and on %v reported the leader of term %d.", other, in, term)
+		c.violate(electionSafety, Facts{}, "Term %[3]d had two leaders: GetState returned true on both %[1]v and %[2]v.", other, in, term)
 	} else if leads {
 		c.leaders[term] = in.Server
 	}

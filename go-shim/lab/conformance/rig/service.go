@@ -90,9 +90,10 @@ func (c *Cluster) checkIndex(cmd *Command, by *Server, index int) {
 	switch {
 	case !cmd.Returned || by == nil:
 	case !cmd.Accepted:
-		c.violate(startIndex, "Start on %v rejected %v, but %v applied it at index %d.", cmd.server, cmd, by, index)
+		c.violate(startIndex, Facts{Index: index}, "Start on %v rejected %v, but %v applied it at index %d.", cmd.server, cmd, by, index)
 	case cmd.Index != index:
-		c.violate(startIndex, "Start on %v returned index %d for %v, but %v applied it at index %d.", cmd.server, cmd.Index, cmd, by, index)
+		c.violate(startIndex, Facts{Index: index}, "Start on %v returned index %d for %v, but %v applied it at index %d.",
+			cmd.server, cmd.Index, cmd, by, index)
 	}
 }
 
@@ -150,7 +151,8 @@ func (in *incarnation) apply(m applyMsg) bool {
 	}
 	earlier, known := c.log[m.index]
 	if known && !reflect.DeepEqual(earlier.command, m.command) {
-		c.violate(stateMachineSafety, "%v applied %s at index %d, where %v had applied %s.", in, describe(m.command), m.index, earlier.first, describe(earlier.command))
+		c.violate(stateMachineSafety, Facts{Index: m.index}, "%v applied %s at index %d, where %v had applied %s.",
+			in, describe(m.command), m.index, earlier.first, describe(earlier.command))
 	}
 	if cmd != nil {
 		c.checkIndex(cmd, in.Server, m.index)
@@ -158,19 +160,23 @@ func (in *incarnation) apply(m applyMsg) bool {
 	switch {
 	case m.index == in.Applied+1:
 	case m.index > in.Applied || m.index <= 0:
-		c.violate(applyInOrder, "%v delivered index %d on applyCh when its service was at index %d.", in, m.index, in.Applied)
+		c.violate(applyInOrder, Facts{Index: m.index}, "%v delivered index %d on applyCh when its service was at index %d.",
+			in, m.index, in.Applied)
 		return false
 	case c.Lab.Year == 2021 && m.index <= in.Installed:
 		return false // that year's lab tells services to expect this
 	case c.Lab.Year > 2021 && in.overtaker(m.index) > 0:
-		c.report(applyInOrder, "%v delivered index %d on applyCh after the snapshot up to index %d.", in, m.index, in.overtaker(m.index))
+		c.report(applyInOrder, Facts{Index: m.index, Overtaker: in.overtaker(m.index)},
+			"%v delivered index %d on applyCh after the snapshot up to index %d.",
+			in, m.index, in.overtaker(m.index))
 		return false
 	default:
 		rule := applyOnce
 		if c.Lab.Year <= 2021 {
 			rule = applyOnceAdvice
 		}
-		c.report(rule, "%v delivered index %d on applyCh when its service was already at index %d.", in, m.index, in.Applied)
+		c.report(rule, Facts{Index: m.index}, "%v delivered index %d on applyCh when its service was already at index %d.",
+			in, m.index, in.Applied)
 		return false
 	}
 	if !known {
@@ -196,11 +202,16 @@ func (in *incarnation) install(m applyMsg) {
 	case index == 0 && m.index == 0 && len(m.data) == 0 && c.Lab.Year == 2021:
 		return // an empty one at start-up does no harm in that year's tests
 	case index == 0:
-		c.violate(snapshotData, "%v delivered a snapshot with SnapshotIndex %d and %d bytes of data that no service passed to Snapshot.", in, m.index, len(m.data))
+		c.violate(snapshotData, Facts{Index: m.index},
+			"%v delivered a snapshot with SnapshotIndex %d and %d bytes of data that no service passed to Snapshot.",
+			in, m.index, len(m.data))
 	case index != m.index:
-		c.violate(snapshotData, "%v delivered the snapshot up to index %d with SnapshotIndex %d.", in, index, m.index)
+		c.violate(snapshotData, Facts{Index: m.index}, "%v delivered the snapshot up to index %d with SnapshotIndex %d.",
+			in, index, m.index)
 	case index < in.Applied:
-		c.report(snapshotAdvances, "%v delivered the snapshot up to index %d when its service was already at index %d.", in, index, in.Applied)
+		c.report(snapshotAdvances, Facts{Index: m.index},
+			"%v delivered the snapshot up to index %d when its service was already at index %d.",
+			in, index, in.Applied)
 	}
 	in.jumps = append(in.jumps, jump{in.Applied, m.index})
 	in.Applied, in.Installed = m.index, m.index
