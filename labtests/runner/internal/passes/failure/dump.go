@@ -12,18 +12,18 @@ import (
 	"pontoon.dev/labrun/internal/virtual"
 )
 
-// frame is a line of the lab's, the student's or Pontoon's.
-type frame struct {
-	function string // as in "(*Raft).ticker"
-	place    string // as in "raft/raft.go:123"
+// Frame is a line of the lab's, the student's or Pontoon's.
+type Frame struct {
+	Function string // as in "(*Raft).ticker"
+	Place    string // as in "raft/raft.go:123"
 }
 
-func (f frame) String() string { return f.place + "  " + f.function }
+func (f Frame) String() string { return f.Place + "  " + f.Function }
 
 type goroutine struct {
 	head   string // "goroutine 7 [chan receive]:"
 	state  string
-	frames []frame
+	frames []Frame
 	killed bool // it belongs to a simulated process that has been killed
 }
 
@@ -84,7 +84,7 @@ func parseDump(lines []string, goRoot string) *dump {
 		}
 		current.killed = current.killed || strings.HasPrefix(line, parked)
 		if f, ok := parseFrame(lines, i, goRoot); ok && !strings.HasPrefix(line, "created by ") {
-			if n := len(current.frames); n > 0 && current.frames[n-1].function == f.function && wrappedMethod.MatchString(f.function) {
+			if n := len(current.frames); n > 0 && current.frames[n-1].Function == f.Function && wrappedMethod.MatchString(f.Function) {
 				continue // labrun's wrapper has the method's name
 			}
 			current.frames = append(current.frames, f)
@@ -98,24 +98,24 @@ const tracePackage = "pontoon.dev/go-shim/trace"
 
 // parseFrame reads a function and the place in the line below it. Frames of
 // Go's own packages, and of the files that labrun adds, are none.
-func parseFrame(lines []string, i int, goRoot string) (frame, bool) {
+func parseFrame(lines []string, i int, goRoot string) (Frame, bool) {
 	if i+1 >= len(lines) || strings.HasPrefix(lines[i], "\t") || !strings.HasSuffix(lines[i], ")") {
-		return frame{}, false
+		return Frame{}, false
 	}
 	match := placeLine.FindStringSubmatch(lines[i+1])
 	if match == nil {
-		return frame{}, false
+		return Frame{}, false
 	}
 	file := match[1]
 	base := path.Base(file)
 	if goRoot != "" && strings.HasPrefix(file, goRoot+"/") || base == "_cgo_gotypes.go" || base == "_testmain.go" || base == virtual.EntryName ||
 		strings.HasPrefix(strings.TrimSpace(lines[i]), virtual.ClockPackage) || strings.HasPrefix(strings.TrimSpace(lines[i]), tracePackage) {
-		return frame{}, false
+		return Frame{}, false
 	}
 	function := arguments.ReplaceAllString(strings.TrimSpace(lines[i]), "")
 	function = function[strings.LastIndex(function, "/")+1:] // the package's path
 	_, function, _ = strings.Cut(function, ".")
-	return frame{function, path.Join(path.Base(path.Dir(file)), base) + ":" + match[2]}, true
+	return Frame{function, path.Join(path.Base(path.Dir(file)), base) + ":" + match[2]}, true
 }
 
 // lines shows the panic and where the first goroutine was; and with all what
@@ -148,7 +148,44 @@ func (d *dump) crashed() bool {
 }
 
 // text is the dump's reason and place in one line.
-func (d *dump) text() string { return strings.SplitN(d.title, " [", 2)[0] + d.at() }
+// It leaves out the indexes in the runtime's message, so that failures at one line are grouped.
+func (d *dump) text() string {
+	if strings.HasPrefix(d.title, "panic: runtime error") {
+		return strings.SplitN(d.title, " [", 2)[0] + d.at()
+	}
+	return d.reason() + d.at()
+}
+
+// recovered matches what the runtime appends to the message of a panic that was raised again.
+var recovered = regexp.MustCompile(` \[recovered(, repanicked)?\]$`)
+
+// reason returns the first line of the panic's message.
+func (d *dump) reason() string { return recovered.ReplaceAllString(d.title, "") }
+
+// crash describes the panic or the fatal error of a dump, or returns nil.
+func (d *dump) crash() *Crash {
+	if !d.crashed() {
+		return nil
+	}
+	c := &Crash{Reason: d.reason()}
+	if len(d.goroutines) > 0 {
+		c.Stack = first(d.goroutines[0].frames, mostFrames)
+	}
+	return c
+}
+
+// lockWaits returns the different frames in which goroutines wait for a lock.
+func (d *dump) lockWaits() (waits []Frame) {
+	for _, g := range d.goroutines {
+		if !strings.Contains(g.state, "Lock") || len(g.frames) == 0 || g.killed {
+			continue
+		}
+		if !slices.Contains(waits, g.frames[0]) {
+			waits = append(waits, g.frames[0])
+		}
+	}
+	return waits
+}
 
 // at is where a panic belongs, "" if that is not known. Who calls panic may do so in a
 // function for it, or in a logger: the Raft's line is the one that called that.
@@ -157,17 +194,17 @@ func (d *dump) at() string {
 		return ""
 	}
 	frames := d.goroutines[0].frames
-	if i := slices.IndexFunc(frames, func(f frame) bool { return strings.HasPrefix(f.function, "(*Raft).") }); i > 0 && !strings.HasPrefix(d.title, "panic: runtime error") {
+	if i := slices.IndexFunc(frames, func(f Frame) bool { return strings.HasPrefix(f.Function, "(*Raft).") }); i > 0 && !strings.HasPrefix(d.title, "panic: runtime error") {
 		frames = frames[i:]
 	}
-	return " at " + frames[0].place
+	return " at " + frames[0].Place
 }
 
 // loop returns where a loop never waits, of a dump in which goroutines stand several
 // times. The one that stands there most often is looked at. Its callers are always at the
 // same line, and the function with the loop is now here, now there: the first of its
 // lines is the nearest to the loop's head.
-func (d *dump) loop() (frame, bool) {
+func (d *dump) loop() (Frame, bool) {
 	looks := map[string][]goroutine{}
 	var most []goroutine
 	for _, g := range d.goroutines {
@@ -180,20 +217,20 @@ func (d *dump) loop() (frame, bool) {
 		}
 	}
 	if len(most) == 0 {
-		return frame{}, false
+		return Frame{}, false
 	}
-	var caller frame
+	var caller Frame
 	for depth := 1; ; depth++ {
-		at, moves := frame{}, false
+		at, moves := Frame{}, false
 		for _, g := range most {
 			if depth > len(g.frames) {
 				return caller, true
 			}
 			f := g.frames[len(g.frames)-depth]
 			switch {
-			case at == frame{}:
+			case at == Frame{}:
 				at = f
-			case f.function != at.function:
+			case f.Function != at.Function:
 				return caller, true
 			case f != at:
 				moves = true
@@ -208,8 +245,8 @@ func (d *dump) loop() (frame, bool) {
 }
 
 // earlier is the first of two lines of one file.
-func earlier(f, g frame) frame {
-	if cmp.Or(cmp.Compare(len(f.place), len(g.place)), cmp.Compare(f.place, g.place)) < 0 {
+func earlier(f, g Frame) Frame {
+	if cmp.Or(cmp.Compare(len(f.Place), len(g.Place)), cmp.Compare(f.Place, g.Place)) < 0 {
 		return f
 	}
 	return g
@@ -219,10 +256,10 @@ func earlier(f, g frame) frame {
 // it was called.
 func (g goroutine) String() string {
 	inside := 0
-	for inside < len(g.frames) && strings.HasPrefix(g.frames[inside].place, "labrpc/") {
+	for inside < len(g.frames) && strings.HasPrefix(g.frames[inside].Place, "labrpc/") {
 		inside++
 	}
-	if inside == 0 && len(g.frames) > 1 && strings.Contains(g.state, "Lock") && strings.HasPrefix(g.frames[1].function, "(*Raft).") {
+	if inside == 0 && len(g.frames) > 1 && strings.Contains(g.state, "Lock") && strings.HasPrefix(g.frames[1].Function, "(*Raft).") {
 		// The caller may hold the same lock.
 		return fmt.Sprintf("%s at %v, called from %v", g.state, g.frames[0], g.frames[1])
 	}

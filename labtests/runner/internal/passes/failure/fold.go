@@ -18,6 +18,15 @@ type Summary struct {
 	Loop   string   // where a goroutine stopped the virtual clock, if one did
 	// Bug is true after a panic or a data race, which a busy machine does not explain.
 	Bug bool
+
+	Crash     *Crash  // nil unless a panic or a fatal error ended the process
+	LockWaits []Frame // where goroutines wait for a lock, if the output has their stacks
+}
+
+// Crash is a panic or a fatal error.
+type Crash struct {
+	Reason string  // as the runtime printed it, such as "panic: index 1 is outside [2, 5]"
+	Stack  []Frame // of the goroutine, innermost first
 }
 
 // How many lines of each sort are shown.
@@ -149,10 +158,10 @@ func Fold(o *virtual.Outcome, goRoot string) Summary {
 	loop, found := d.loop()
 	switch how := o.How(); {
 	case found && strings.Contains(d.title, virtual.Spins):
-		f.Loop = loop.place
+		f.Loop = loop.Place
 		show(d.title, "    the loop is at "+loop.String())
 	case found && strings.Contains(d.title, virtual.Waits):
-		f.Loop = loop.place
+		f.Loop = loop.Place
 		show(d.title, "    it waits at "+loop.String())
 	case len(s.dump) > 0:
 		show(d.lines(how == "hang" || d.title == virtual.Locked || strings.HasPrefix(d.title, "fatal error: "))...)
@@ -160,8 +169,12 @@ func Fold(o *virtual.Outcome, goRoot string) Summary {
 		show(repeats(last(s.plain, mostPlain))...)
 	}
 	f.Text, f.Bug = text(o, s, d, races), len(races) > 0 || d.crashed() && o.How() != "hang"
+	if o.How() == "panic" {
+		f.Crash = d.crash()
+	}
+	f.LockWaits = d.lockWaits()
 	if f.Loop != "" {
-		f.Text += ", at " + loop.place
+		f.Text += ", at " + loop.Place
 	}
 	f.Folded = max(0, s.lines-shown)
 	return f

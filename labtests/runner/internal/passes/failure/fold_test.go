@@ -76,7 +76,7 @@ func TestLoop(t *testing.T) {
 		"raft/raft.go:98 ": look(1, 98, 301) + look(1, 98),
 		"raft/raft.go:7":   look(1, 7),
 	} {
-		if f, ok := parseDump(strings.Split("panic: x\n\n"+output, "\n"), "").loop(); !ok || f.place != strings.TrimSpace(want) {
+		if f, ok := parseDump(strings.Split("panic: x\n\n"+output, "\n"), "").loop(); !ok || f.Place != strings.TrimSpace(want) {
 			t.Errorf("got %v, want %s, of\n%s", f, want, output)
 		}
 	}
