@@ -111,6 +111,9 @@ const (
 	// HolderInRPC, in a [LineHold], means that the goroutine that holds the lock is waiting for an
 	// RPC's reply.
 	HolderInRPC = "in an RPC"
+	// HolderDelivers, in a [LineHold], means that the goroutine that holds the lock is blocked in a
+	// send on applyCh.
+	HolderDelivers = "chan send on applyCh"
 	// HolderWaits, in a [LineWait], means that a goroutine is waiting for a lock that it holds
 	// itself.
 	HolderWaits = "holder"

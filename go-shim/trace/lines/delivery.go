@@ -57,6 +57,16 @@ func Deliver(channel, message any) any {
 	return message
 }
 
+// isDelivering reports whether a stack has begun a send on applyCh that has not been received.
+func isDelivering(stack string) bool {
+	for _, sender := range sends {
+		if sender == stack {
+			return true
+		}
+	}
+	return false
+}
+
 // Delivery returns the source line that sent a message on the applyCh channel, as noted by
 // [Deliver]. e is the event that records the receipt of that message. The result has one element,
 // or is nil if the line is unknown.

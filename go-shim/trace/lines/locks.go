@@ -146,6 +146,8 @@ func (l *lock) report(all *dump) {
 	line := hold.line(trace.LineHold, hold)
 	if line.Text, line.Name = state, now.text; state == "" && all.complete {
 		line.Text = trace.HolderEnded
+	} else if state == "chan send" && isDelivering(now.text) {
+		line.Text = trace.HolderDelivers
 	}
 	record(line)
 	if line.Text != "" && l.hasReturned(hold, now) {

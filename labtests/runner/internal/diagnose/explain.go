@@ -125,7 +125,10 @@ func (t *Tracer) describe(run *passes.Run, r *reading, raftCleared bool) {
 	run.Report = strings.Split(strings.TrimRight(text.String(), "\n"), "\n")
 	run.Explained = explain.Brief(r.trace, r.found, view, briefLines)
 	run.Condensed = explain.Brief(r.trace, r.found, view, condensedLines)
-	run.Rules = nil
+	run.Rules, run.Places = nil, nil
+	if len(r.found) > 0 {
+		run.Places = r.found[0].Lines.Places
+	}
 	for _, f := range r.found {
 		run.Rules = append(run.Rules, f.Rule.ID)
 	}

@@ -101,6 +101,45 @@ func lockComesFirst(found []Finding, stuck bool) bool {
 
 // checkGroup is Of for one test and the servers of one group.
 func checkGroup(r model.Run, path *service.Path) []Finding {
+	c, violations, found := checkRules(r)
+	switch {
+	case r.Failed():
+		found = rank(c, found, violations, path)
+	case c.Dynamic:
+		found = hints.Run(c, hints.ForServices, found)
+	}
+	return withContext(c, found)
+}
+
+// Violations returns the first violation of each rule in each test of one group of servers, earliest first. Unlike
+// [Of], it does not relate them to a failure, and adds no observations and no lines. For a Raft that adds entries of
+// its own it checks only terms and votes, because its messages may have two kinds of indexes.
+func Violations(t *trace.Trace) (all []Finding) {
+	for _, run := range model.Runs(t) {
+		c, _, found := checkRules(run)
+		if sendsOwnEntries(c) {
+			found = slices.DeleteFunc(found, func(f Finding) bool { return !f.Rule.Is(rules.TermsOnly...) })
+		}
+		all = append(all, withContext(c, found)...)
+	}
+	return all
+}
+
+// sendsOwnEntries reports whether a leader sends entries before any call of Start.
+func sendsOwnEntries(c *model.Cluster) bool {
+	for e := range c.Steps {
+		if e.Enters("Start") {
+			return false
+		}
+		if e.SendsAppend() && e.Message.Entries > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// checkRules returns the model at the end of a test, all violations, and the first of each rule in their order.
+func checkRules(r model.Run) (*model.Cluster, violations, []Finding) {
 	c, violations := model.NewCluster(r), violations{all: map[string][]violation{}}
 	if events, partial := r.Decoded.TermsOnly(); !r.Outlined && (partial || r.Indexes.Misfit != "") {
 		terms := r
@@ -117,15 +156,13 @@ func checkGroup(r model.Run, path *service.Path) []Finding {
 		}
 	}
 	inOrder(found)
-	switch {
-	case r.Failed():
-		found = rank(c, found, violations, path)
-	case c.Dynamic:
-		found = hints.Run(c, hints.ForServices, found)
-	}
+	return c, violations, found
+}
+
+func withContext(c *model.Cluster, found []Finding) []Finding {
 	for i, f := range found {
 		found[i].Context = c.Context(f)
-		found[i].Evidence = slices.DeleteFunc(f.Context, func(at int) bool { return at <= 0 || at >= len(r.Trace.Events) })
+		found[i].Evidence = slices.DeleteFunc(f.Context, func(at int) bool { return at <= 0 || at >= len(c.Trace.Events) })
 		found[i].Fatal = f.Suspicion && report.IsCause(f)
 	}
 	return found

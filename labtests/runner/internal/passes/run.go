@@ -95,7 +95,9 @@ type Run struct {
 	// Condensed replaces Explained if the scenarios of labrun check need room on the screen.
 	Condensed []string
 	// Rules are the IDs of the findings in its trace.
-	Rules   []string
+	Rules []string
+	// Places are the source lines behind the first of them, such as "raft.go:80".
+	Places  []string
 	checked Checked // nil unless the scenarios are shown with this run
 	// Experiments are the facts that further runs of the test have shown.
 	Experiments []string

@@ -49,6 +49,8 @@ type Finding struct {
 type Section struct {
 	Title string
 	Lines []string
+	// Places has the source lines that Lines are about, such as "raft.go:80", without their callers.
+	Places []string
 }
 
 // Moved returns f with the positions of its events translated.

@@ -2,7 +2,7 @@
 // states what the trace shows, and never that it caused the failure.
 //
 // A hint describes a kind of behaviour and adds the facts that distinguish its causes. Do not add
-// one that fits a single known bug: a scenario of labrun check is the place for that.
+// one that fits a single known bug.
 package hints
 
 import (

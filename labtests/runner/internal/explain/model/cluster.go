@@ -13,6 +13,7 @@ import (
 type Cluster struct {
 	Run
 	servers map[int]*Server
+	latest  *Server // the last result of Server, because most rules ask for the same one
 	Calls   map[uint64]*Call
 	Leaders map[uint64]*Leadership // by term: the first leader that was seen in it
 	// Opaque, OpaqueVotes and OpaqueSnapshots are true if a call cannot be read that may be an AppendEntries, a
@@ -47,10 +48,14 @@ func NewCluster(r Run) *Cluster {
 }
 
 func (c *Cluster) Server(id int) *Server {
+	if c.latest != nil && c.latest.ID == id {
+		return c.latest
+	}
 	if c.servers[id] == nil {
 		c.servers[id] = &Server{ID: id, StartedAt: -1, SeenTermAt: -1, TailAt: -1, CountedAt: -1, RoleAt: -1, VotedAt: -1, PersistedAt: -1, SentTermAt: -1, Disk: disk{Dirty: 1}, Entered: map[uint64]methodEntry{}}
 	}
-	return c.servers[id]
+	c.latest = c.servers[id]
+	return c.latest
 }
 
 // Majority returns the size of a majority, or 0 if it is unknown or may change. See also Quorum.

@@ -37,7 +37,7 @@ func Misuses(t *trace.Trace) finding.Section {
 
 // LongestHold describes the longest hold that kept others waiting for over a second, and then ended.
 func LongestHold(t *trace.Trace) finding.Section {
-	ended := slices.DeleteFunc(holds(t), func(h *hold) bool { return h.released == nil })
+	ended := slices.DeleteFunc(holds(t, failedAt(t)), func(h *hold) bool { return h.released == nil })
 	if len(ended) == 0 {
 		return finding.Section{}
 	}

@@ -37,10 +37,10 @@ type hold struct {
 	released    *trace.Line
 }
 
-// holds returns the holds that others had long waited for when the test failed, or before, oldest first.
-func holds(t *trace.Trace) []*hold {
+// holds returns the holds that others had long waited for at an event, or before, oldest first.
+func holds(t *trace.Trace, end int) []*hold {
 	var all []*hold
-	byNumber, end := map[int64]*hold{}, failedAt(t)
+	byNumber := map[int64]*hold{}
 	for i := range t.Lines {
 		l := &t.Lines[i]
 		switch h := byNumber[l.Value]; {
@@ -89,19 +89,26 @@ func (h *hold) describe(t *trace.Trace) []string {
 	return rows
 }
 
-// Locks returns a finding about the locks of running servers that were still held at the failure. Stuck
-// is false if every holder is in an RPC, which ends by itself.
-func Locks(t *trace.Trace) (f *finding.Finding, stuck bool) {
-	end := failedAt(t)
-	if end == len(t.Events) || !covers(t, end) {
-		return nil, false
+// heldAt returns the holds of running servers that had not ended at the failure at a position, oldest first.
+func heldAt(t *trace.Trace, end int) []*hold {
+	if end < 0 || end == len(t.Events) || !covers(t, end) {
+		return nil
 	}
-	held := slices.DeleteFunc(holds(t), func(h *hold) bool {
+	return slices.DeleteFunc(holds(t, end), func(h *hold) bool {
 		// A hold that still mattered was reported again at the end.
 		return h.released != nil || h.Before < end && slices.ContainsFunc(t.Events[h.Before:end], func(e trace.Event) bool {
 			return e.Kind == trace.Kill && e.Server == h.Server && e.Group == h.Group
 		})
 	})
+}
+
+// Locks returns a finding about the locks of running servers that were still held at the failure. Stuck
+// is false if every holder is in an RPC, which ends by itself.
+func Locks(t *trace.Trace) (f *finding.Finding, stuck bool) { return locksAt(t, failedAt(t)) }
+
+// locksAt is Locks for one of several failures.
+func locksAt(t *trace.Trace, end int) (f *finding.Finding, stuck bool) {
+	held := heldAt(t, end)
 	if len(held) == 0 {
 		return nil, false
 	}
@@ -110,6 +117,7 @@ func Locks(t *trace.Trace) (f *finding.Finding, stuck bool) {
 	for _, h := range held {
 		if stuck = stuck || h.Text != trace.HolderInRPC; len(shown) < maxHolds && !slices.Contains(shown, h.Stack) {
 			shown, section.Lines = append(shown, h.Stack), append(section.Lines, h.describe(t)...)
+			section.Places = append(section.Places, Place{Stack: h.Stack}.Line(), h.place().Line())
 		}
 	}
 	first := held[0]

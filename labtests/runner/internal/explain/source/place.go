@@ -1,6 +1,8 @@
 package source
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -12,28 +14,95 @@ import (
 type Place struct {
 	Stack  string // such as "raft.go:80 send < raft.go:212 ticker"; "" if the evidence has no line
 	Action string // what the line did, such as "sends the request"
+	// Subject names the server that ran the line, if the line is only the last one about the fault's [Topic].
+	// It is "" if the line is the fault itself.
+	Subject string
 }
 
-// PlaceOf returns the line that ended a scenario's process, sent its offending message, or took the lock that stopped it.
+// String returns a sentence about the place.
+func (p Place) String() string {
+	if p.Subject == "" {
+		return p.Stack + " " + p.Action + "."
+	}
+	return fmt.Sprintf("At %s, %s %s.", model.Innermost(&trace.Line{Stack: p.Stack}), p.Subject, p.Action)
+}
+
+// Line returns the innermost line, such as "raft.go:80", or "".
+func (p Place) Line() string {
+	line, _, _ := strings.Cut(p.Stack, " ")
+	return line
+}
+
+func (p Place) doing(action string) Place {
+	if p.Stack != "" {
+		p.Action = action
+	}
+	return p
+}
+
+func (p Place) and(clause string) Place { return p.doing(p.Action + clause) }
+
+// PlaceOf returns the line that ended a scenario's process, sent its offending message, or blocks the holder of a
+// lock that stopped it. For other faults it returns the last line about their topic.
 func PlaceOf(t *trace.Trace, at int, step Step) Place {
 	if end := model.EndOf(t); end >= 0 && step.Crashed {
-		return Place{t.Lines[end].Stack, "ends the process"}
+		return Place{Stack: t.Lines[end].Stack, Action: "ends the process"}
 	}
 	s := newSelection(t)
 	if i := s.offendingLine(at, step); i >= 0 {
+		offence := Place{Stack: t.Lines[i].Stack}
 		if snapshot := s.overtakingLine(at, step); snapshot >= 0 {
-			return Place{t.Lines[i].Stack, "sends it on applyCh, after " + model.Innermost(&t.Lines[snapshot]) + " sent the snapshot"}
+			return offence.doing("sends it on applyCh, after " + model.Innermost(&t.Lines[snapshot]) + " sent the snapshot")
 		}
 		if step.Delivered {
-			return Place{t.Lines[i].Stack, "sends it on applyCh"}
+			return offence.doing("sends it on applyCh")
 		}
-		return Place{t.Lines[i].Stack, "sends the request"}
+		return offence.doing("sends the request")
 	}
-	if locks, stuck := Locks(t); stuck && step.Blocked {
-		_, stack, _ := strings.Cut(locks.Lines.Lines[0], ", at ")
-		return Place{stack, "takes a lock that was not released"}
+	if h := stuckHold(t, at, step); h != nil {
+		return h.place()
 	}
-	return Place{}
+	if at < 0 || step.Crashed || step.Blocked {
+		return Place{}
+	}
+	return s.topicPlace(at, step)
+}
+
+// stuckHold returns the oldest hold of a lock that explains a call which did not return or a stall, or nil.
+func stuckHold(t *trace.Trace, at int, step Step) *hold {
+	for _, h := range heldAt(t, at) {
+		if step.Blocked || (step.Topic == OfStall && h.Text != trace.HolderInRPC && h.blocksRaft()) {
+			return h
+		}
+	}
+	return nil
+}
+
+// blocksRaft reports whether GetState waits for a lock, so that it is the Raft's main one.
+func (h *hold) blocksRaft() bool {
+	return slices.ContainsFunc(h.waiters, func(stack string) bool { return strings.HasSuffix(stack, " GetState") })
+}
+
+// place returns the line that keeps a goroutine from releasing its lock.
+func (h *hold) place() Place {
+	taken := "the lock that it took at " + Place{Stack: h.Stack}.Line()
+	switch {
+	case h.kept != nil:
+		return Place{Stack: h.kept.Stack, Action: "returns without releasing " + taken}
+	case h.again != nil:
+		return Place{Stack: h.again.Stack, Action: "waits for " + taken}
+	case h.Name == "":
+		return Place{Stack: h.Stack, Action: "takes a lock that was not released"}
+	}
+	return Place{Stack: h.Name, Action: cmp.Or(blockedStates[h.Text], "is blocked ("+h.Text+")") + ", and holds " + taken}
+}
+
+// blockedStates describes the most common states of a lock's holder.
+var blockedStates = map[string]string{
+	trace.HolderDelivers: "is blocked in a send on applyCh",
+	trace.HolderInRPC:    "waits for an RPC",
+	"chan send":          "is blocked in a send on a channel",
+	"chan receive":       "is blocked in a receive from a channel",
 }
 
 // offendingLine returns the position of the line that sent the offending request or ApplyMsg, or -1.

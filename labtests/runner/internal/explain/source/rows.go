@@ -37,6 +37,14 @@ func (s *selection) rowsOf(order []int) (rows []string) {
 
 func (s *selection) positions() []int { return slices.Compact(slices.Sorted(maps.Values(s.chosen))) }
 
+// places returns the innermost line of each chosen one.
+func (s *selection) places() (all []string) {
+	for _, i := range s.positions() {
+		all = append(all, Place{Stack: s.Lines[i].Stack}.Line())
+	}
+	return all
+}
+
 // split takes the first place of a stack apart.
 func split(stack string) (file, number, rest string) {
 	file, rest, _ = strings.Cut(stack, ":")

@@ -58,7 +58,7 @@ func Attach(t *trace.Trace, found []finding.Finding) {
 		if (s.service || f.Fatal) && s.addSnapshots(at) {
 			title += ", and the service's last lines about snapshots"
 		}
-		f.Lines = finding.Section{Title: title + ` ("<" means "called from"):`, Lines: s.rows()}
+		f.Lines = finding.Section{Title: title + ` ("<" means "called from"):`, Lines: s.rows(), Places: s.places()}
 		if f.Rule.ID == "commit-stalled" {
 			f.Brief = commitGuards(t, f)
 			f.Lines.Lines = append(f.Lines.Lines, f.Brief...)

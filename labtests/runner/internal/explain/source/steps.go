@@ -30,6 +30,10 @@ type Step struct {
 	Call      uint64        // the ID of the request that is the fault, or 0
 	LeftTerm  bool          // the fault is that the first server left the term that the second one led
 	Overtaker uint64        // the index of the snapshot that overtook the offending command on applyCh, or 0
+
+	Topic Topic
+	Index int   // the log index that the fault is about, or 0
+	Stall Stall // if Topic is OfStall
 }
 
 // OfStep describes what the servers did in the step under test of a scenario that failed at an event, and the
@@ -37,7 +41,7 @@ type Step struct {
 // entries because of a request, or the lock. It is "" otherwise, because any other single line would be a guess.
 func OfStep(t *trace.Trace, at int, step Step) (finding.Section, string) {
 	section, key := actionsOf(t, at, step)
-	locks, stuck := Locks(t)
+	locks, stuck := locksAt(t, at)
 	if !stuck || step.Acted {
 		return section, key
 	}
@@ -77,7 +81,7 @@ func actionsOf(t *trace.Trace, at int, step Step) (finding.Section, string) {
 		s.addCauses(at, step)
 	}
 	const title = `Your lines in the step under test ("<" means "called from"):`
-	return finding.Section{Title: title, Lines: s.rowsOf(s.inRunOrder())}, first
+	return finding.Section{Title: title, Lines: s.rowsOf(s.inRunOrder()), Places: s.places()}, first
 }
 
 func (step Step) names(server int) bool {
