@@ -34,7 +34,7 @@ var (
 )
 
 // SideAdvice lists the advice that a scenario can give besides testing its own rule.
-var SideAdvice = []*rig.Rule{timerResets, timerRestarts, keepsOwnVote, keepsLeading}
+var SideAdvice = []*rig.Rule{timerResets, timerRestarts, keepsOwnVote, keepsLeading, catchesUpIdle, needsNoElection}
 
 var electionAdvice = []experiment{
 	{"deposed-heartbeats", timerResets, 3, deposedHeartbeats},

@@ -56,9 +56,9 @@ func byPart(all []*Scenario) []*Scenario {
 	return all
 }
 
-// Slots lists the probes and the scenarios in the order of their slots of virtual time. A slot is a part of the
+// Slots lists the probes, the scenarios and the random schedules in the order of their slots of virtual time. A slot is a part of the
 // seed, so a new scenario goes to the end, and the replay commands of the others keep their meaning.
-var Slots = slices.Concat(Probes, singles, sweeps, laterSingles, laterSweeps)
+var Slots = slices.Concat(Probes, singles, sweeps, laterSingles, laterSweeps, Schedules)
 
 // singles each try one position.
 var singles = slices.Concat(

@@ -24,7 +24,7 @@ import (
 )
 
 // Run runs the scenarios that the environment variable [rig.ScenariosEnv] lists. If it lists
-// exactly one, Run also prints that scenario's steps and records a trace.
+// exactly one, Run also prints that scenario's steps, and records its failure in the trace.
 //
 // The last three arguments become the Make, Year and CondInstall fields of a [rig.Lab]. The
 // argument impl names the Raft implementation in the trace.
@@ -61,7 +61,10 @@ func Run(t *testing.T, impl string, constructor any, year int, condInstall bool)
 		}
 	}
 	if len(slots) != 1 {
-		clock.RunSeries(t, slots, func(slot int) { run(all[slot], func(rig.Record) {}) })
+		clock.RunSeries(t, slots, func(slot int) {
+			defer hook.Test(impl, all[slot].Name, t)()
+			run(all[slot], func(rig.Record) {})
+		})
 		return
 	}
 	clock.RunInSlot(t, slots[0], func(t *testing.T) {

@@ -24,6 +24,8 @@ type Pause struct {
 
 	of     *incarnation
 	site   LockSite
+	nth    int  // if not 0, site becomes the nth of Sites
+	single bool // it holds only the first goroutine
 	calls  bool
 	sends  bool
 	resume chan struct{}
@@ -38,6 +40,12 @@ func (c *Cluster) WatchLocks(s *Server) *Pause { return c.beginPause(s, &Pause{}
 // PauseAtLock holds each goroutine of a server that is about to take a lock at a site.
 func (c *Cluster) PauseAtLock(s *Server, site LockSite) *Pause {
 	return c.beginPause(s, &Pause{site: site})
+}
+
+// PauseAtNthSite is [Cluster.PauseAtLock] for the nth different site that the server reaches from now on. If single
+// is true, it holds only the first goroutine there, so that others can overtake it.
+func (c *Cluster) PauseAtNthSite(s *Server, nth int, single bool) *Pause {
+	return c.beginPause(s, &Pause{nth: nth, single: single})
 }
 
 // PauseAtCall holds each goroutine of a server that sends an RPC, before Call has encoded the arguments.
@@ -96,8 +104,11 @@ func (c *Cluster) Locking(raft any) {
 	}
 	if !slices.Contains(p.Sites, site) {
 		p.Sites = append(p.Sites, site)
+		if len(p.Sites) == p.nth {
+			p.site = site
+		}
 	}
-	if site == p.site {
+	if site == p.site && (p.Held == 0 || !p.single) {
 		p.hold()
 	}
 }

@@ -65,7 +65,9 @@ type incarnation struct {
 	observed chan struct{} // closed when the next one has returned; nil if no goroutine waits
 	known    bool          // one has returned
 
-	jumps []jump // one for each snapshot that its service has installed
+	jumps     []jump        // one for each snapshot that its service has installed
+	compacted int           // the highest index that its service has passed to Snapshot
+	busy      chan struct{} // not nil while its service is in a call
 }
 
 func (s *Server) String() string { return fmt.Sprint("S", s.ID) }

@@ -126,10 +126,14 @@ func (in *incarnation) serve(applyCh reflect.Value) {
 		if resume := in.resume; resume != nil {
 			c.unlocked(func() { <-resume })
 		}
+		in.awaitService()
+		if in.crashed() {
+			continue
+		}
 		if m := readApplyMsg(message, c.Lab.Year); m.isSnapshot {
-			in.install(m)
+			in.serially(func() { in.install(m) })
 		} else if m.isCommand && in.apply(m) && in.SnapshotEvery > 0 && m.index%in.SnapshotEvery == 0 {
-			in.snapshot(m.index)
+			in.serially(func() { in.snapshot(m.index) })
 		}
 		c.wake()
 		if delay := in.ServiceDelay; delay > 0 {
@@ -245,13 +249,36 @@ func (c *Cluster) Snapshot(index int, servers ...*Server) {
 }
 
 // GoSnapshot is like [Cluster.Snapshot], but does not wait for the Raft's Snapshot method to return.
+// A service has one goroutine, so it reads no message meanwhile, and never goes back to an earlier snapshot.
 func (c *Cluster) GoSnapshot(index int, s *Server) {
 	in := s.current
-	c.spawn(func() { in.snapshot(index) })
+	c.spawn(func() {
+		in.awaitService()
+		if !in.crashed() && index >= max(in.Installed, in.compacted) {
+			in.serially(func() { in.snapshot(index) })
+		}
+	})
+}
+
+// awaitService waits until the service is in no call of the Raft.
+func (in *incarnation) awaitService() {
+	for in.busy != nil {
+		busy := in.busy
+		in.c.unlocked(func() { <-busy })
+	}
+}
+
+// serially makes calls on behalf of the service, after awaitService.
+func (in *incarnation) serially(calls func()) {
+	in.busy = make(chan struct{})
+	calls()
+	close(in.busy)
+	in.busy = nil
 }
 
 func (in *incarnation) snapshot(index int) {
 	in.c.unlocked(func() { <-in.made })
+	in.compacted = max(in.compacted, index)
 	if raft, ok := in.raft.(snapshotter); ok {
 		in.call("Snapshot", func() { raft.Snapshot(index, newSnapshot(index)) })
 	}

@@ -12,8 +12,8 @@ import (
 // errNone means that no checkout was named or found.
 var errNone = errors.New("no Pontoon checkout (with go-shim and labtests in it) above the working directory: set -root or PONTOON_ROOT to one")
 
-// newestScenarios is a file of the scenarios that release 0.1.6 does not have.
-const newestScenarios = "go-shim/lab/conformance/sweep_applier.go"
+// newestScenarios is a file of the scenarios that release 0.1.7 does not have.
+const newestScenarios = "go-shim/lab/conformance/schedule.go"
 
 // Files returns the real path of a directory with go-shim and labtests in it: the
 // Pontoon checkout that Find finds, else the copy that is bundled with labrun.
