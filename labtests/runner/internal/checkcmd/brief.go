@@ -49,7 +49,7 @@ func (e *experiment) shown() (shown []*Finding) {
 		case len(shown) == 0:
 		case len(shown) == maxShown:
 			return shown
-		case f.crashed() && f.Seen == shown[0].Seen:
+		case f.crashed() && shown[0].crashed() && f.Line == shown[0].Line:
 			continue // it would read the same
 		case e.failure.relation(f) == unrelatedAdvice && !shown[0].advice:
 			continue
@@ -67,7 +67,7 @@ func (e *experiment) Brief(room int) []string {
 	for field := range maxFields {
 		for i, f := range shown {
 			if fields := f.briefFields(); room > 0 && field < len(fields) {
-				lines := shorten(fields[field], room)
+				lines := shorten(fields[field], min(room, maxFieldLines))
 				chosen[i] = append(chosen[i], lines...)
 				room -= len(lines)
 			}
@@ -79,19 +79,13 @@ func (e *experiment) Brief(room int) []string {
 // briefFields returns the wrapped fields of a finding: its rule, its observation, and perhaps a line.
 func (f *Finding) briefFields() [][]string {
 	rule := cmp.Or(f.Tested, f.Violated, ruleRecord(f.shown.scenario.Rule))
-	fields := [][]string{wrapped("  - ", f.briefHeading()+". Rule: "+rule.Text), wrapped("    saw: ", f.briefSeen())}
-	if f.keyLine != "" && !f.crashed() { // the observation has the line of a crash
+	fields := [][]string{wrapped("  - ", f.briefHeading()+". Rule: "+rule.Text), wrapped("    saw: ", f.facts.Brief)}
+	if f.crashed() && f.Line != "" {
+		fields[1] = wrapped("    saw: ", f.Seen+" at "+f.Line)
+	} else if f.keyLine != "" {
 		fields = append(fields, wrapped("    ran: ", f.keyLine))
 	}
 	return fields
-}
-
-// briefSeen returns the observation without the state of every server.
-func (f *Finding) briefSeen() string {
-	if gaveUp.MatchString(f.Seen) {
-		return strings.TrimSpace(strings.SplitAfter(f.Seen, ". ")[0])
-	}
-	return f.Seen
 }
 
 func (f *Finding) briefHeading() string {
@@ -118,7 +112,6 @@ func splitLines(text string) []string { return strings.Split(strings.TrimRight(t
 
 // shorten keeps the first lines of a field, and marks an omission.
 func shorten(lines []string, room int) []string {
-	room = min(room, maxFieldLines)
 	if len(lines) <= room {
 		return lines
 	}

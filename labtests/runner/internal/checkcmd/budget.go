@@ -25,6 +25,20 @@ func (b *budget) left() time.Duration { return b.limit - b.used() }
 // spent is always false for a nil budget.
 func (b *budget) spent() bool { return b != nil && b.left() < shortestRun }
 
+// share is the CPU time that labrun check had used before its random schedules. Theirs is measured against it,
+// because a Raft that stalls or retries without a pause makes them far more costly. The zero value sets no limit.
+type share time.Duration
+
+// The multiples of a share at which a phase ends. Neither decides whether the check passes.
+const (
+	searchShare = 2.0
+	shrinkShare = 2.3
+)
+
+func (s share) isUsed(multiple float64) bool {
+	return s > 0 && float64(cpuTime()) > multiple*float64(s)
+}
+
 // cpuTime returns the CPU time of this process and of its children that have ended.
 func cpuTime() (total time.Duration) {
 	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {

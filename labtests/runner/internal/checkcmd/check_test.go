@@ -3,6 +3,7 @@ package checkcmd
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -39,7 +40,7 @@ func TestRaftWithPreVoteReachesMostScenarios(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := "as with PreVote: random-timeouts, vote-after-stepping-down, higher-term-vote-reply and 2 more ok"
+	want := "as with PreVote: random-timeouts, vote-after-stepping-down, higher-term-vote-reply and 2 more Random"
 	if report.count(passed) != len(conformance.Scenarios)-5 || !strings.Contains(printed(report), want) {
 		t.Error(printed(report))
 	}
@@ -59,7 +60,7 @@ func TestSeriesHasTheRunsOfSingleProcesses(t *testing.T) {
 	}
 	for _, first := range inSeries {
 		second := resultsOf(first.scenario, alone)[0]
-		if !slices.Equal(first.steps, second.steps) || first.clean() != second.clean() {
+		if !reflect.DeepEqual(first.steps, second.steps) || first.clean() != second.clean() {
 			t.Errorf("in the series: %v\nalone: %v", first.steps, second.steps)
 		}
 	}
@@ -84,7 +85,7 @@ func TestReports(t *testing.T) {
 		{"unknown-method", "-run first-election", 1, false, `has no exported method RequestVote2`},
 		{"sleep-without-unit", "-run idle-leader", 1, false, `had left term|no longer led term`},
 		// A bug that every set-up meets is one finding.
-		{"applies-twice", "-run copies", 1, false, `delivered index 1 on applyCh when its service was already at index 1\. violates: apply-once`},
+		{"applies-twice", "-run copies", 1, false, `delivered index 1 on applyCh when its service was already at index 1\. where: .* violates: apply-once`},
 		{"snapshot-overtakes", "-run behind-commands|snapshot-call", 1, false, `tests: snapshot-in-order: .* also in: outdated-snapshot-call`},
 		// An empty reply is not a denied vote.
 		{"one-way-votes", "-run vote-request-terms$", 0, true, `1 of 1 scenario passed`},
@@ -95,10 +96,10 @@ func TestReports(t *testing.T) {
 		{"pre-vote", "-run higher-term-vote-reply", 0, true, `as with PreVote: higher-term-vote-reply ok`},
 		{"check-quorum+short-timeouts", "-count 3 -run terms-at-leader", 0, true, `as with CheckQuorum: .* 3 not reached`},
 		{"snapshot-after-rejection", "-run install-at-each-index$", 0, true, `no snapshot was sent: install-at-each-index ok`},
-		{"backs-up-by-one", "-run long-conflict", 0, true, `Advice 1 of 1, .* tests: backs-up-quickly.* Advice: A leader backs up by .* \(-run long-conflict\) ok`},
-		{"snapshot-keeps-timer", "-run snapshot-terms$", 0, true, `Advice 1 of 1, .* that snapshot kept arriving.* timer-restarts`},
+		{"backs-up-by-one", "-run long-conflict", 0, true, `Advice 1 of 1, .* tests: backs-up-quickly.* Advice: append.go:\d+: S\d sent 5\d requests .* \(-run long-conflict\) ok`},
+		{"snapshot-keeps-timer", "-run snapshot-terms$", 0, true, `Advice 1 of 1, .* a snapshot of that term kept arriving.* timer-restarts`},
 		{"snapshot-reply-deposes", "-run overtakes-install", 0, true, `Advice 1 of 1, .* keeps-leading`},
-		{"any-candidate-deposes", "-run rival-asks", 0, true, `Advice 1 of 1, .* stopped leading after the request.* keeps-leading`},
+		{"any-candidate-deposes", "-run rival-asks", 0, true, `Advice 1 of 1, .* stopped leading after a vote request.* keeps-leading`},
 		// A Raft that ignores only some calls of Snapshot has written that part.
 		{"ignores-applied-index", "-run snapshot-of-applied", 0, true, `Advice 1 of 1, .* tests: compacts-all-applied`},
 		// The lines show the sender of a bad snapshot and a sort in place.
@@ -189,6 +190,7 @@ func TestPartsAreNamedAsInTheirYear(t *testing.T) {
 		for _, s := range selected {
 			letters = append(letters, byte(s.Part))
 		}
+		slices.Sort(letters) // the random schedules follow the scenarios
 		if got := string(slices.Compact(letters)); got != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("%+v: got %q, %v", c, got, err)
 		}

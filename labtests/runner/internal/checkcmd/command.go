@@ -1,5 +1,5 @@
-// Package checkcmd is the command labrun check. It runs the scenarios of package conformance,
-// and reports every distinct finding.
+// Package checkcmd is the command labrun check. It runs the scenarios and the random schedules of package
+// conformance, and reports every distinct finding.
 package checkcmd
 
 import (
@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"time"
@@ -56,63 +57,103 @@ func compileAndCheck(ctx context.Context, o *options, subject *testcmd.Subject, 
 		return nil, err
 	}
 	defer binary.Close()
-	r := &runner{binary: binary, jobs: o.jobs, seed: o.seed, count: o.count, screen: passes.NewScreen(os.Stderr), cpu: o.cpu, shown: time.Now()}
-	return check(ctx, r, o, subject, selected)
+	r := &runner{binary: binary, jobs: o.jobs, screen: passes.NewScreen(os.Stderr), cpu: o.cpu, shown: time.Now()}
+	return newChecker(r, o, subject, o.output()).check(ctx, selected)
 }
 
-// check runs the selected scenarios. CPU time depends on the machine, so its limit must not decide the verdict:
-// if a run has exceeded it and nothing was found, the check is repeated without it.
-func check(ctx context.Context, r *runner, o *options, subject *testcmd.Subject, selected []*conformance.Scenario) (*Report, error) {
-	report, err := checkOnce(ctx, r, o, subject, slices.Clone(selected))
-	if err != nil || !r.exceeded || r.cpu == o.Timeout || len(report.Findings) > 0 || report.Interrupted {
+// checker is one run of labrun check.
+type checker struct {
+	*runner
+	options *options
+	subject *testcmd.Subject
+	keeper  *passes.Keeper
+	share   share     // is not set with -run
+	out     io.Writer // gets the findings of the scenarios before the random schedules start; nil if they wait
+}
+
+func newChecker(r *runner, o *options, subject *testcmd.Subject, out io.Writer) *checker {
+	r.seed, r.count, r.steps = o.seed, o.count, o.steps
+	warn := func(reason string) { fmt.Fprintln(os.Stderr, "labrun:", reason) }
+	return &checker{runner: r, options: o, subject: subject, keeper: &passes.Keeper{Dir: subject.Out, Warn: warn}, out: out}
+}
+
+// check runs the selected scenarios, and then the selected random schedules.
+func (c *checker) check(ctx context.Context, selected []*conformance.Scenario) (*Report, error) {
+	report, err := c.checkScenarios(ctx, selected)
+	if err != nil {
+		return nil, err
+	}
+	schedules := slices.DeleteFunc(inCheckedParts(slices.Clone(selected), report.Parts), isScripted)
+	// A Raft that could not finish the scenarios would not finish these.
+	if len(schedules) > 0 && ctx.Err() == nil && len(report.Unfinished) == 0 {
+		if c.out != nil {
+			report.printEarly(c.out, c.options.verbosity())
+		}
+		c.costly, c.failFast = nil, false
+		if c.options.pattern.String() == "" {
+			c.share = share(cpuTime())
+		}
+		c.addSchedules(ctx, report, c.runSchedules(ctx, schedules, len(report.Findings) > 0))
+	}
+	report.Interrupted = ctx.Err() != nil
+	report.finish(c.options.part != "")
+	return report, nil
+}
+
+// checkScenarios runs the scripted ones among the selected. CPU time depends on the machine, so its limit must not
+// decide the verdict: if a run has exceeded it and nothing was found, they are repeated without it.
+func (c *checker) checkScenarios(ctx context.Context, selected []*conformance.Scenario) (*Report, error) {
+	report, err := c.checkOnce(ctx, selected)
+	if err != nil || !c.exceeded || c.cpu == c.options.Timeout || len(report.Findings) > 0 || ctx.Err() != nil {
 		return report, err
 	}
-	fmt.Fprintf(os.Stderr, "labrun: a run has used %v %s. Repeating the check without that limit.\n", r.cpu, protocol.Costly)
-	r.cpu, r.costly = 0, nil
-	second, err := checkOnce(ctx, r, o, subject, selected)
+	fmt.Fprintf(os.Stderr, "labrun: a run has used %v %s. Repeating the check without that limit.\n", c.cpu, protocol.Costly)
+	c.cpu, c.costly = 0, nil
+	second, err := c.checkOnce(ctx, selected)
 	if err != nil && ctx.Err() != nil {
-		report.Interrupted, report.Passed = true, false
 		return report, nil
 	}
 	return second, err
 }
 
 // checkOnce runs the selected scenarios of the parts that the Raft has.
-func checkOnce(ctx context.Context, r *runner, o *options, subject *testcmd.Subject, selected []*conformance.Scenario) (*Report, error) {
-	report := newReport(o, subject, r.binary.Package)
+func (c *checker) checkOnce(ctx context.Context, selected []*conformance.Scenario) (*Report, error) {
+	report := newReport(c.options, c.subject, c.binary.Package)
 	var err error
-	if report.Parts, err = probeParts(ctx, r, subject.Tree, selected, o.part != ""); err != nil || ctx.Err() != nil {
+	if report.Parts, err = probeParts(ctx, c.runner, c.subject.Tree, selected, c.options.part != ""); err != nil || ctx.Err() != nil {
 		return nil, cmp.Or(err, ctx.Err())
 	}
-	selected = inCheckedParts(selected, report.Parts)
-	r.costly, r.lost = nil, false // the scenarios get their own chance after the probes
-	r.failFast = r.exceeded && r.cpu == 0
-	results := r.run(ctx, selected)
-	report.add(subject.Tree, selected, results)
+	selected = slices.DeleteFunc(inCheckedParts(slices.Clone(selected), report.Parts), isRandom)
+	c.costly, c.lost = nil, false // the scenarios get their own chance after the probes
+	c.failFast = c.exceeded && c.cpu == 0
+	report.add(c.subject.Tree, selected, c.run(ctx, selected))
 	all := slices.Concat(report.Findings, report.Advice)
 	for _, f := range all {
-		if r.binary.Seeded {
-			f.Replay = o.replayCommand(f.shown)
+		if c.binary.Seeded {
+			f.Replay = c.options.replayCommand(f.shown)
 		}
 	}
-	keeper := &passes.Keeper{Dir: subject.Out, Warn: func(reason string) { fmt.Fprintln(os.Stderr, "labrun:", reason) }}
-	r.record(ctx, all, keeper)
-	report.Interrupted = ctx.Err() != nil
-	report.finish(o.part != "")
+	c.record(ctx, all, c.keeper)
 	return report, nil
+}
+
+// output returns where the report is printed.
+func (o *options) output() io.Writer {
+	if o.JSON == "-" {
+		return os.Stderr
+	}
+	return os.Stdout
 }
 
 // write prints the report, and writes what -json asks for.
 func (o *options) write(report *Report) error {
+	report.print(o.output(), o.verbosity())
 	switch o.JSON {
 	case "":
-		report.print(os.Stdout, o.verbosity())
 		return nil
 	case "-":
-		report.print(os.Stderr, o.verbosity())
 		return report.encode(os.Stdout)
 	}
-	report.print(os.Stdout, o.verbosity())
 	file, err := os.Create(o.JSON)
 	if err != nil {
 		return fmt.Errorf("-json: %w", err)

@@ -57,7 +57,7 @@ func runExperiment(ctx context.Context, raft testcmd.FailedRaft, cpu *budget) *e
 	r := &runner{binary: binary, jobs: 1, cpu: scenarioCPU, budget: cpu, quiet: true}
 	o := &options{pattern: regexp.MustCompile(""), repeated: raft.Flags, part: "all"}
 	selected, _ := o.selectScenarios(raft.Tree) // every lab has some
-	selected = upToFailedParts(selected, raft)
+	selected = upToFailedParts(slices.DeleteFunc(selected, isRandom), raft)
 	e := &experiment{failure: evidenceOf(raft.Runs[0], partOf(raft.Tree, raft.Runs[0].Test))}
 	e.parts, e.err = probeParts(ctx, r, raft.Tree, selected, true)
 	if e.err != nil {

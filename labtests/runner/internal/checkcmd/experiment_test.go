@@ -78,15 +78,15 @@ func TestFailedPartRunsFirst(t *testing.T) {
 func TestRelationOfAFinding(t *testing.T) {
 	failure := evidence{
 		rules:  []string{"durable-log", "apply-order"},
-		places: placesIn("sets a, b, at", "raft.go:7,8 f < go at raft.go:9 g"),
-		ending: placesIn("panic at raft/log.go:3"),
+		places: []string{"raft.go:7", "raft.go:8"},
+		crash:  "log.go:3",
 	}
 	for want, f := range map[relation]*Finding{
-		sameCrash:       {Violated: ruleRecord(rig.NoCrash), Seen: "panic at raft/log.go:3"},
+		sameCrash:       {Violated: ruleRecord(rig.NoCrash), Line: "log.go:3"},
 		sameRule:        {Tested: &RuleRecord{ID: "persists-log"}},
 		sameInvariant:   {Violated: &RuleRecord{ID: "apply-once"}},
-		sameLine:        {Lines: []string{"sets b, at raft.go:8 f"}},
-		unrelated:       {Lines: []string{"sets c, at raft.go:9 g"}},
+		sameLine:        {places: []string{"raft.go:8"}},
+		unrelated:       {places: []string{"raft.go:9"}},
 		unrelatedAdvice: {advice: true},
 	} {
 		if got := failure.relation(f); got != want {

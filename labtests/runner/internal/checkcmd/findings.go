@@ -2,6 +2,7 @@ package checkcmd
 
 import (
 	"cmp"
+	"path"
 	"slices"
 	"strings"
 
@@ -15,7 +16,7 @@ import (
 type Finding struct {
 	ID   string `json:"id"` // of the rule under which it is listed: Tested or Violated
 	Part string `json:"part"`
-	// Tested is the rule that the scenario tests. It is nil if the run did not get through its set-up.
+	// Tested is the rule that the scenario tests. It is nil for a random schedule, and if the run did not get through its set-up.
 	Tested *RuleRecord `json:"tested"`
 	// Violated is the invariant that does not hold. It is nil if the scenario's own expectation failed.
 	Violated *RuleRecord `json:"violated"`
@@ -23,6 +24,10 @@ type Finding struct {
 	Seed     uint64      `json:"seed,omitempty"`
 	Steps    []Step      `json:"steps"`
 	Seen     string      `json:"seen"`
+	Servers  []int       `json:"servers,omitempty"`      // that the observation names
+	Index    int         `json:"index,omitempty"`        // the log index that it is about
+	Blocked  string      `json:"blocked_call,omitempty"` // the method that did not return
+	Line     string      `json:"line,omitempty"`         // at which the fault showed, such as raft.go:80
 	Details  []string    `json:"details,omitempty"`
 	Lines    []string    `json:"lines,omitempty"` // the Raft's lines in the step under test, or its held locks
 	Also     []string    `json:"also,omitempty"`  // other scenarios with this finding
@@ -31,13 +36,17 @@ type Finding struct {
 	Trace    string      `json:"trace,omitempty"`
 	Log      string      `json:"log,omitempty"`
 
-	shown      *result
-	record     rig.Record // of the observation
-	place      source.Place
-	advice     bool
-	keyLine    string // the one of Lines that a short report shows
-	delayed    bool   // labrun delayed a goroutine in the run
-	needsDelay bool   // the scenario passed without such delays
+	shown        *result
+	fault        observation
+	facts        rig.Facts // of the fault
+	place        source.Place
+	places       []string // the source lines that Lines are about
+	cause        string   // the ID of a rule that the recorded run of a random schedule broke before the fault
+	isRepeatable bool     // a run in its own process has shown the fault again
+	advice       bool
+	keyLine      string // the one of Lines that a short report shows
+	delayed      bool   // labrun delayed a goroutine in the run
+	needsDelay   bool   // the scenario passed without such delays
 }
 
 // RuleRecord is a rule in a report.
@@ -87,20 +96,20 @@ func collect(tree *labtree.Tree, results []*result) []*Finding {
 	}
 	type key struct {
 		rule   *rig.Rule
-		place  string
+		site   string
 		advice bool
 	}
 	var all []*Finding
 	byKey := map[key]*Finding{}
 	for _, r := range results {
 		for _, o := range r.observations {
-			k := key{r.scenario.Rule, o.place, isAdvice(r, o)}
+			k := key{r.scenario.Rule, o.site, isAdvice(r, o)}
 			if general[o.invariant] || o.invariant != nil && (o.inSetUp || r.scenario.Rule.Advice && !k.advice) {
 				k.rule = o.invariant
 			}
 			f := byKey[k]
 			for _, earlier := range all {
-				if r.scenario.Extends(earlier.shown.scenario) && o.invariant != nil && earlier.Violated != nil && earlier.Violated.ID == o.invariant.ID && o.place == "" {
+				if r.scenario.Extends(earlier.shown.scenario) && o.invariant != nil && earlier.Violated != nil && earlier.Violated.ID == o.invariant.ID && o.site == "" {
 					f = earlier
 				}
 			}
@@ -120,16 +129,35 @@ func newFinding(tree *labtree.Tree, r *result, o observation, rule *rig.Rule) *F
 		ID: rule.ID, Part: partName(tree, r.scenario.Part), Violated: ruleRecord(o.invariant), Scenario: r.scenario.Name, Seed: r.seed,
 		Steps: []Step{}, Seen: o.Text, Details: o.details, shown: r, advice: isAdvice(r, o),
 	}
-	f.record = o.Record
-	if len(o.details) > 0 && f.crashed() {
-		frames := strings.Join(o.details[:min(2, len(o.details))], " < ")
-		f.place = source.Place{Stack: strings.Join(strings.Fields(frames), " "), Action: "panics"}
+	f.fault, f.facts = o, *o.Facts
+	f.Servers, f.Index, f.Blocked = o.Facts.Servers, o.Facts.Index, o.Facts.Blocked
+	var frames []string
+	for _, frame := range o.stack[:min(siteFrames, len(o.stack))] {
+		frames = append(frames, path.Base(frame.Place)+" "+frame.Function)
 	}
-	if !o.inSetUp {
+	if frames != nil {
+		f.locate(source.Place{Stack: strings.Join(frames, " < "), Action: "panics"})
+	}
+	if !o.inSetUp && !f.isRandom() {
 		f.Tested = ruleRecord(r.scenario.Rule)
 	}
 	for _, step := range r.steps[:o.steps] {
 		f.Steps = append(f.Steps, Step{step.At.Seconds(), step.Text})
 	}
 	return f
+}
+
+// locate sets the line at which the fault showed, unless it is known.
+func (f *Finding) locate(place source.Place) {
+	f.place = cmp.Or(f.place, place)
+	f.Line = f.place.Line()
+}
+
+func (f *Finding) crashed() bool { return f.brokenRule() == rig.NoCrash.ID }
+
+func (f *Finding) brokenRule() string {
+	if f.Violated != nil {
+		return f.Violated.ID
+	}
+	return f.ID
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"pontoon.dev/go-shim/lab/conformance"
+	"pontoon.dev/go-shim/lab/conformance/rig"
 
 	"pontoon.dev/labrun/internal/labtree"
 )
@@ -15,7 +16,7 @@ func TestRareViolationInSetUpHidesNoRule(t *testing.T) {
 		for i, s := range conformance.Scenarios {
 			r := &result{scenario: s}
 			if i < setUps || s.Name == "voter-restarts" {
-				r.observations = []observation{{invariant: invariant("election-safety"), inSetUp: i < setUps}}
+				r.observations = []observation{{Record: rig.Record{Facts: &rig.Facts{}}, invariant: invariant("election-safety"), inSetUp: i < setUps}}
 			}
 			results = append(results, r)
 		}

@@ -27,6 +27,7 @@ type options struct {
 	part        string
 	pattern     *regexp.Regexp
 	seed        uint64
+	steps       string
 	count, jobs int
 	cpu         time.Duration // limit of each run
 	repeated    []string      // the flags that a replay needs
@@ -37,6 +38,8 @@ const defaultCount = 3
 
 // defaultCPU is about 300 times what a run needs for the textbook Raft.
 const defaultCPU = 3 * time.Second
+
+var stepList = regexp.MustCompile(`^[1-9]\d*(,[1-9]\d*)*$`)
 
 const help = `usage: labrun check [PART] [flags]
 
@@ -52,9 +55,10 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.Impl, "impl", "", "the Raft to check, as in labrun test (default own; pontoon in the bundled lab)")
 	flags.StringVar(&o.Root, "root", "", "Pontoon checkout, as in labrun test")
 	flags.StringVar(&o.CargoFeature, "cargo-feature", "", "build Pontoon's library with this Cargo feature, in a separate directory")
-	run := flags.String("run", "", "run only scenarios whose name or rule matches this regular expression, and print their findings in full")
+	run := flags.String("run", "", "run only scenarios and random schedules whose name or rule matches this regular expression, and print their findings in full")
 	flags.Uint64Var(&o.seed, "seed", 1, "the first seed; further runs use the next ones")
-	flags.IntVar(&o.count, "count", defaultCount, "run each scenario with this many seeds")
+	flags.IntVar(&o.count, "count", defaultCount, "run each scenario and random schedule with this many seeds")
+	flags.StringVar(&o.steps, "steps", "", "take only these steps of one random schedule, such as 3,7,12, with one seed")
 	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of processes to run in parallel")
 	flags.DurationVar(&o.Timeout, "timeout", time.Minute, "wall-clock timeout of each run; if given, it also replaces the limit of 3s of CPU time")
 	flags.StringVar(&o.JSON, "json", "", "write the report to this file as JSON; - is standard output")
@@ -88,10 +92,15 @@ func parseOptions(args []string) (*options, error) {
 		return nil, fmt.Errorf("-jobs %d: must be at least 1", o.jobs)
 	case o.seed == 0 || o.seed > trace.MaxSeed || o.seed+uint64(o.count-1) > trace.MaxSeed:
 		return nil, fmt.Errorf("-seed %d with -count %d: seeds must be from 1 to %d", o.seed, o.count, uint64(trace.MaxSeed))
+	case o.steps != "" && !stepList.MatchString(o.steps):
+		return nil, fmt.Errorf("-steps %q: must be numbers with commas between them, as in the replay command of a finding", o.steps)
 	case emptyJSON:
 		return nil, errors.New("-json needs a file to write to, or - for standard output")
 	case len(parts) == 1:
 		o.part = parts[0]
+	}
+	if o.steps != "" {
+		o.count = 1
 	}
 	return o, nil
 }
@@ -120,7 +129,7 @@ func partName(tree *labtree.Tree, part conformance.Part) string {
 	return string([]byte{max(tree.Digit, '2'), byte(part)})
 }
 
-// selectScenarios returns the scenarios of PART that match -run.
+// selectScenarios returns the scenarios and then the random schedules of PART that match -run.
 func (o *options) selectScenarios(tree *labtree.Tree) ([]*conformance.Scenario, error) {
 	var parts []conformance.Part
 	var names []string
@@ -134,11 +143,13 @@ func (o *options) selectScenarios(tree *labtree.Tree) ([]*conformance.Scenario, 
 	if parts == nil {
 		return nil, fmt.Errorf("%q is not a part of the Raft lab of %d, which has %s: labrun check covers only Raft", o.part, tree.Year, strings.Join(names, ", "))
 	}
-	selected := slices.DeleteFunc(slices.Clone(conformance.Scenarios), func(s *conformance.Scenario) bool {
+	selected := slices.DeleteFunc(slices.Concat(conformance.Scenarios, conformance.Schedules), func(s *conformance.Scenario) bool {
 		return !slices.Contains(parts, s.Part) || !o.pattern.MatchString(s.Name) && !o.pattern.MatchString(s.Rule.ID) ||
 			s.NeedsKill() && tree.Processes()
 	})
 	switch {
+	case o.steps != "" && (len(selected) != 1 || !isRandom(selected[0])):
+		return nil, errors.New("-steps needs -run with the name of one random schedule, as in the replay command of a finding")
 	case len(selected) > 0:
 		return selected, nil
 	case slices.ContainsFunc(rig.Invariants, func(rule *rig.Rule) bool { return rule.ID == o.pattern.String() }):
@@ -159,5 +170,9 @@ func (o *options) replayCommand(r *result) string {
 	if o.part != "" {
 		words = append(words, o.part)
 	}
-	return testcmd.CommandLine(slices.Concat(words, o.repeated, []string{"-run", pattern, "-seed", fmt.Sprint(r.seed), "-count", "1"}))
+	extent := []string{"-count", "1"}
+	if r.kept != "" {
+		extent = []string{"-steps", r.kept}
+	}
+	return testcmd.CommandLine(slices.Concat(words, o.repeated, []string{"-run", pattern, "-seed", fmt.Sprint(r.seed)}, extent))
 }

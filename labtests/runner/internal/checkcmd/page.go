@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -33,6 +32,7 @@ func (r *runner) record(ctx context.Context, findings []*Finding, keeper *passes
 	for _, f := range findings {
 		if seeds[f.Scenario] == nil {
 			b.scenarios = append(b.scenarios, f.shown.scenario)
+			b.kept = f.shown.kept // only a random schedule has it, and each is recorded alone
 		}
 		if !slices.Contains(seeds[f.Scenario], f.Seed) {
 			seeds[f.Scenario] = append(seeds[f.Scenario], f.Seed)
@@ -41,16 +41,16 @@ func (r *runner) record(ctx context.Context, findings []*Finding, keeper *passes
 	}
 	repeated := b.do(ctx, seeds)
 	for _, f := range findings {
-		// A Raft that a seed does not control may behave differently this time.
-		i := slices.IndexFunc(repeated, func(again *result) bool {
-			return again.scenario == f.shown.scenario && again.seed == f.Seed && slices.ContainsFunc(again.observations, func(o observation) bool {
-				return numbers.ReplaceAllString(o.Text, "") == numbers.ReplaceAllString(f.Seen, "")
-			})
-		})
-		if i < 0 || ctx.Err() != nil || r.budget.spent() {
-			continue
+		again, fault := f.repetition(repeated)
+		if again == nil || ctx.Err() != nil || r.budget.spent() {
+			continue // a Raft that a seed does not control may behave differently this time
 		}
-		f.Log, f.Trace = repeated[i].run.Log, repeated[i].run.Trace
+		f.Log, f.Trace, f.isRepeatable = again.run.Log, again.run.Trace, true
+		f.fault.Text = fault.Text
+		if first := again.firstFault(); first != nil && first.traced && !first.isLike(fault) {
+			f.cause = first.Invariant // some rules need the recorded lines
+			f.Details = append(slices.Clip(f.Details), "Before that: "+first.Facts.Brief)
+		}
 		if f.Trace == "" {
 			continue
 		}
@@ -70,25 +70,36 @@ func (r *runner) record(ctx context.Context, findings []*Finding, keeper *passes
 	}
 }
 
+// repetition returns the run among some that has repeated a finding, and its observation. It returns nil if there is none.
+func (f *Finding) repetition(results []*result) (*result, observation) {
+	for _, again := range results {
+		i := slices.IndexFunc(again.observations, f.fault.isLike)
+		if again.scenario == f.shown.scenario && again.seed == f.Seed && i >= 0 {
+			return again, again.observations[i]
+		}
+	}
+	return nil, observation{}
+}
+
 // keepTrace moves the trace of a run out of its directory. It returns the new path, or "".
 func keepTrace(dir string, keeper *passes.Keeper, run *passes.Run) string {
-	files, _ := filepath.Glob(filepath.Join(dir, "*"+trace.Extension)) // the pattern is valid
-	if len(files) != 1 || !run.Failed() {
+	file := traceFile(dir)
+	if file == "" {
 		return ""
 	}
 	path := keeper.Path(run.Base() + trace.Extension)
 	if path == "" {
 		return "" // the keeper has said why
 	}
-	err := trace.Trim(files[0])
+	err := trace.Trim(file)
 	var data []byte
 	if err == nil {
-		data, err = os.ReadFile(files[0])
+		data, err = os.ReadFile(file)
 	}
 	if err == nil {
 		err = os.WriteFile(path, data, 0o666) // -out may be on another file system
 	}
-	if err == nil && !run.Ended {
+	if err == nil && run.Failed() && !run.Ended {
 		err = trace.AddFailure(path, run.Failure.Text, time.Time{})
 	}
 	if err != nil {
@@ -99,7 +110,7 @@ func keepTrace(dir string, keeper *passes.Keeper, run *passes.Run) string {
 }
 
 // writePage writes the timeline with this finding alone. The rules of labrun explain are not
-// applied, because they assume the lab's network, which never repeats a request.
+// applied to a scenario, because they assume the lab's network, which never repeats a request.
 func (f *Finding) writePage(path, raft string) error {
 	recorded, found, err := f.readLines(mostEvents)
 	if err != nil {
@@ -115,7 +126,10 @@ func (f *Finding) readLines(events int) (*trace.Trace, explain.Finding, error) {
 	if err != nil {
 		return nil, explain.Finding{}, err
 	}
-	at := slices.IndexFunc(recorded.Events, func(e trace.Event) bool { return e.Kind == trace.Failure && e.Text == f.Seen })
+	if found, ok := f.readViolation(recorded); ok {
+		return recorded, found, nil
+	}
+	at := slices.IndexFunc(recorded.Events, func(e trace.Event) bool { return e.Kind == trace.Failure && e.Text == f.fault.Text })
 	step := f.stepUnderTest()
 	if at < 0 {
 		step.Waited = step.Waited || more // the lines before the fault were not read
@@ -128,11 +142,27 @@ func (f *Finding) readLines(events int) (*trace.Trace, explain.Finding, error) {
 		step.Call = recorded.Events[sent].Message.ID
 		step.From = min(step.From, recorded.Events[sent].At)
 	}
-	f.place = cmp.Or(f.place, source.PlaceOf(recorded, at, step))
+	f.locate(source.PlaceOf(recorded, at, step))
 	rule := cmp.Or(f.Violated, ruleRecord(f.shown.scenario.Rule))
 	found := explain.Finding{Rule: explain.Rule{ID: rule.ID, Title: "labrun check: " + rule.ID, Section: rule.Source, Says: rule.Text}, At: at, Because: f.Seen}
 	found.Lines, f.keyLine = source.OfStep(recorded, at, step)
 	f.delayed = slices.ContainsFunc(recorded.Lines, func(l trace.Line) bool { return l.Kind == trace.LineDelay })
-	f.Lines = found.Lines.Lines
+	f.Lines, f.places = found.Lines.Lines, found.Lines.Places
 	return recorded, found, nil
+}
+
+// readViolation is readLines for a finding that a rule of labrun explain has made.
+func (f *Finding) readViolation(recorded *trace.Trace) (explain.Finding, bool) {
+	if !f.fault.traced {
+		return explain.Finding{}, false
+	}
+	found := slices.DeleteFunc(explain.Violations(recorded), func(v explain.Finding) bool { return v.Rule.ID != f.ID })
+	if len(found) == 0 {
+		return explain.Finding{}, false
+	}
+	source.Attach(recorded, found)
+	f.Seen, f.facts.Brief = found[0].Because, found[0].Rule.Title+"." // the lines can add to both
+	f.Lines, f.places = found[0].Lines.Lines, found[0].Lines.Places
+	f.locate(source.PlaceOf(recorded, slices.Max(append(found[0].Evidence, found[0].At)), f.stepUnderTest()))
+	return found[0], true
 }

@@ -57,8 +57,8 @@ func (c compiled) checkWithin(t *testing.T, cpu time.Duration, setting string, a
 		t.Fatal(err)
 	}
 	r := c.with(setting, o.count)
-	r.seed, r.cpu = o.seed, cpu
-	return check(t.Context(), r, o, &subject, selected)
+	r.cpu = cpu
+	return newChecker(r, o, &subject, nil).check(t.Context(), selected)
 }
 
 var cleanups []func()

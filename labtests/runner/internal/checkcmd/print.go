@@ -19,7 +19,22 @@ const (
 	allScenarios           // and a line for each scenario
 )
 
-func (report *Report) print(w io.Writer, level verbosity) {
+// printEarly prints what the scenarios have found, while the random schedules are still to run.
+func (report *Report) printEarly(w io.Writer, level verbosity) {
+	report.printScenarios(w, level)
+	report.printedEarly = true
+	bugs, _ := distinctBugs(report.Findings)
+	if len(bugs) == 0 {
+		return
+	}
+	fmt.Fprintln(w, "The scenarios have found the following. The random schedules run next, unless you press Ctrl-C.")
+	for i, f := range bugs {
+		fmt.Fprintln(w, strings.Join(f.entry(entryNumber(i+1), shortForm), "\n"))
+	}
+	fmt.Fprintln(w)
+}
+
+func (report *Report) printScenarios(w io.Writer, level verbosity) {
 	if level == allScenarios {
 		for _, s := range report.Scenarios {
 			fmt.Fprintf(w, "%s  %-35s %-25s %s\n", s.Part, s.Name, s.Rule, strings.TrimSuffix(s.Result+": "+s.Reason, ": "))
@@ -27,17 +42,32 @@ func (report *Report) print(w io.Writer, level verbosity) {
 		fmt.Fprintln(w)
 	}
 	report.printUnreached(w)
-	bugs, repeats := distinctBugs(report.Findings)
-	findings, advice := slices.Concat(bugs, repeats), report.Advice
-	if level == firstFinding {
-		findings, advice = findings[:min(1, len(findings))], nil
-	}
+	report.printDetails(w, level, false)
+}
+
+// printDetails prints the findings and the advice of either the random schedules or the scenarios.
+func (report *Report) printDetails(w io.Writer, level verbosity, random bool) {
+	isOther := func(f *Finding) bool { return f.isRandom() != random }
+	findings := slices.Concat(distinctBugs(slices.DeleteFunc(slices.Clone(report.Findings), isOther)))
+	advice := slices.DeleteFunc(slices.Clone(report.Advice), isOther)
 	for i, f := range findings {
-		f.print(w, fmt.Sprintf("Finding %d of %d", i+1, len(report.Findings)))
+		if i == 0 || level != firstFinding {
+			f.print(w, fmt.Sprintf("Finding %d of %d", i+1, len(findings)))
+		}
 	}
 	for i, f := range advice {
-		f.print(w, fmt.Sprintf("Advice %d of %d", i+1, len(advice)))
+		if level != firstFinding {
+			f.print(w, fmt.Sprintf("Advice %d of %d", i+1, len(advice)))
+		}
 	}
+}
+
+func (report *Report) print(w io.Writer, level verbosity) {
+	if !report.printedEarly {
+		report.printScenarios(w, level)
+	}
+	report.printDetails(w, level, true)
+	bugs, repeats := distinctBugs(report.Findings)
 	var verdict strings.Builder
 	report.printVerdict(&verdict)
 	last := splitLines(verdict.String())
@@ -55,6 +85,7 @@ func (report *Report) printVerdict(w io.Writer) {
 		first := report.Unfinished[0]
 		wrap(w, "", fmt.Sprintf("%s did not finish, which may hide a finding. The first was %s with seed %d: %s.", plural(n, "run"), first.Scenario, first.Seed, first.Reason))
 	}
+	report.Schedules.print(w)
 	var parts []string
 	for _, p := range report.Parts {
 		switch p.Status {
@@ -76,6 +107,11 @@ func (report *Report) printVerdict(w io.Writer) {
 		fmt.Fprintf(w, "%s\tnothing was checked\n", verdict)
 		return
 	}
+	found := fmt.Sprintf("%s\t%s: %s, %d advice", verdict, strings.Join(parts, " "), plural(len(report.Findings), "finding"), len(report.Advice))
+	if len(report.Scenarios) == 0 {
+		fmt.Fprintf(w, "%s (%.1fs)\n", found, report.Wall)
+		return
+	}
 	left := fmt.Sprintf("%d not reached", report.count(unreached))
 	if n := report.count(failed); n > 0 {
 		left = fmt.Sprintf("%d failed, %s", n, left)
@@ -83,9 +119,23 @@ func (report *Report) printVerdict(w io.Writer) {
 	if n := report.count(notRun); n > 0 {
 		left += fmt.Sprintf(", %d not run", n)
 	}
-	fmt.Fprintf(w, "%s\t%s: %s, %d advice; %d of %s passed, %s (%s, %.1fs)\n", verdict, strings.Join(parts, " "),
-		plural(len(report.Findings), "finding"), len(report.Advice), report.count(passed), plural(len(report.Scenarios), "scenario"),
+	fmt.Fprintf(w, "%s; %d of %s passed, %s (%s, %.1fs)\n", found, report.count(passed), plural(len(report.Scenarios), "scenario"),
 		left, report.extent(), report.Wall)
+}
+
+func (s ScheduleRecord) print(w io.Writer) {
+	if s.Runs == 0 {
+		return
+	}
+	text := fmt.Sprintf("Random schedules: %d of %s showed a fault", s.Failed, plural(s.Runs, "run"))
+	if s.NotReached > 0 {
+		text += fmt.Sprintf(", and %d did not get through their steps", s.NotReached)
+	}
+	if n := len(s.Unfinished); n > 0 {
+		first := s.Unfinished[0]
+		text += fmt.Sprintf(". %d did not finish; the first was %s with seed %d: %s", n, first.Scenario, first.Seed, first.Reason)
+	}
+	wrap(w, "", text+".")
 }
 
 // extent returns the number of seeds if each scenario ran with all of them, and otherwise the number of runs.
@@ -101,7 +151,11 @@ func (report *Report) extent() string {
 }
 
 func (f *Finding) print(w io.Writer, heading string) {
-	fmt.Fprintf(w, "%s, in scenario %s (%s)\n", heading, f.Scenario, f.Part)
+	kind := "scenario "
+	if f.isRandom() {
+		kind = "the random "
+	}
+	fmt.Fprintf(w, "%s, in %s%s (%s)\n", heading, kind, f.Scenario, f.Part)
 	label := "did:"
 	steps := f.Steps
 	if from, to := f.harmlessRounds(); from < to {
@@ -122,16 +176,19 @@ func (f *Finding) print(w io.Writer, heading string) {
 	for _, detail := range f.Details {
 		line("", "  "+detail)
 	}
+	if f.Line != "" && !f.crashed() {
+		field("where:", f.place.String())
+	}
 	guide := ""
 	for _, rule := range []struct {
 		label string
 		*RuleRecord
-	}{{"violates:", f.Violated}, {"tests:", f.Tested}} {
+	}{{"violates:", f.Violated}, {"tests:", f.blamedRule()}} {
 		if rule.RuleRecord == nil {
 			continue
 		}
 		field(rule.label, fmt.Sprintf("%s: %s (%s)", rule.ID, rule.Text, rule.Source))
-		if rule.Guide != "" {
+		if rule.Guide != "" && guide == "" { // the violated rule is the closer one
 			guide = "labrun guide " + rule.Guide
 		}
 	}
@@ -147,6 +204,14 @@ func (f *Finding) print(w io.Writer, heading string) {
 	line("replay:", f.Replay)
 	line("page:", f.Page)
 	fmt.Fprintln(w)
+}
+
+// blamedRule returns the rule that a finding's scenario tests, or nil. A rule that is only advice explains no finding.
+func (f *Finding) blamedRule() *RuleRecord {
+	if f.Tested != nil && f.Tested.ID != f.ID && f.shown.scenario.Rule.Advice {
+		return nil
+	}
+	return f.Tested
 }
 
 // printUnreached lists the scenarios that were not reached, by reason, unless a finding already names them.

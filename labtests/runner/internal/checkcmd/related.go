@@ -2,19 +2,19 @@ package checkcmd
 
 import (
 	"cmp"
-	"regexp"
+	"path"
 	"slices"
 	"strings"
 
 	"pontoon.dev/go-shim/lab/conformance"
-	"pontoon.dev/go-shim/lab/conformance/rig"
 
 	"pontoon.dev/labrun/internal/explain/source"
 	"pontoon.dev/labrun/internal/passes"
 )
 
 // counterparts lists, for a rule of the scenarios, the findings of labrun explain that are about the same rule
-// of Raft under another ID. It only orders the findings.
+// of Raft under another ID.
+// It orders the findings, and reveals duplicates among those of the random schedules.
 var counterparts = map[string]string{
 	"random-timeouts":        "same-timeouts",
 	"needs-majority":         "vote-majority",
@@ -67,29 +67,15 @@ type evidence struct {
 	part   conformance.Part
 	rules  []string // IDs of labrun explain
 	places []string // such as raft.go:12, from the explanation
-	ending []string // the places in the failure's message, such as that of a panic
+	crash  string   // the place of a panic, or ""
 }
 
 func evidenceOf(run *passes.Run, part conformance.Part) evidence {
-	return evidence{
-		part: part, rules: run.Rules,
-		places: placesIn(run.Explained...), ending: placesIn(run.Failure.Text),
+	e := evidence{part: part, rules: run.Rules, places: run.Places}
+	if crash := run.Failure.Crash; crash != nil && len(crash.Stack) > 0 {
+		e.crash = path.Base(crash.Stack[0].Place)
 	}
-}
-
-// innermostPlace matches the place of an action, and not those of its callers.
-var innermostPlace = regexp.MustCompile(`(go )?\bat\s+(?:\S*/)?([\w.-]+\.\w+):(\d+(?:,\d+)*)`)
-
-func placesIn(lines ...string) (places []string) {
-	for _, m := range innermostPlace.FindAllStringSubmatch(strings.Join(lines, " "), -1) {
-		if isCaller := m[1] != ""; isCaller {
-			continue
-		}
-		for number := range strings.SplitSeq(m[3], ",") {
-			places = append(places, m[2]+":"+number)
-		}
-	}
-	return places
+	return e
 }
 
 func overlap(a, b []string) bool {
@@ -112,11 +98,9 @@ const (
 	unrelatedAdvice
 )
 
-func (f *Finding) crashed() bool { return f.Violated != nil && f.Violated.ID == rig.NoCrash.ID }
-
 func (e evidence) relation(f *Finding) relation {
 	switch {
-	case f.crashed() && overlap(e.ending, placesIn(f.Seen)):
+	case f.crashed() && e.crash != "" && e.crash == f.Line:
 		return sameCrash
 	case e.hasRule(f.Tested):
 		return sameRule
@@ -124,7 +108,7 @@ func (e evidence) relation(f *Finding) relation {
 		return unrelatedAdvice
 	case e.hasRule(f.Violated):
 		return sameInvariant
-	case overlap(e.places, placesIn(f.Lines...)):
+	case overlap(e.places, f.places):
 		return sameLine
 	}
 	return unrelated

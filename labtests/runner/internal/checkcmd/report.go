@@ -33,10 +33,24 @@ type Report struct {
 	Findings  []*Finding       `json:"findings"`
 	Advice    []*Finding       `json:"advice"`
 	Scenarios []ScenarioRecord `json:"scenarios"`
+	Schedules ScheduleRecord   `json:"schedules"`
 	// Unfinished are the runs that labrun could not finish. They may hide a finding.
 	Unfinished []UnfinishedRun `json:"unfinished"`
 	// Interrupted is true if a signal stopped labrun. The report then has the runs that had ended.
 	Interrupted bool `json:"interrupted"`
+
+	printedEarly bool // the part about the scenarios is on the screen
+}
+
+// ScheduleRecord sums up the runs of the random schedules.
+type ScheduleRecord struct {
+	Runs       int `json:"runs"`
+	Failed     int `json:"failed"`
+	NotReached int `json:"not_reached"` // they did not get through their steps, for example because no leader was elected
+	// Unfinished do not fail the check, because a schedule takes longer than a scenario.
+	Unfinished []UnfinishedRun `json:"unfinished,omitempty"`
+
+	parts []conformance.Part // those of which a schedule got past its first election
 }
 
 // UnfinishedRun is a run without a result.
@@ -82,11 +96,7 @@ func newReport(o *options, subject *testcmd.Subject, pkg string) *Report {
 
 func (report *Report) add(tree *labtree.Tree, scenarios []*conformance.Scenario, results []*result) {
 	for _, f := range collect(tree, results) {
-		if f.advice {
-			report.Advice = append(report.Advice, f)
-		} else {
-			report.Findings = append(report.Findings, f)
-		}
+		report.addFinding(f)
 	}
 	for _, r := range results {
 		if r.unfinished != "" {
@@ -98,6 +108,41 @@ func (report *Report) add(tree *labtree.Tree, scenarios []*conformance.Scenario,
 		record.Name, record.Part, record.Rule = s.Name, partName(tree, s.Part), s.Rule.ID
 		report.Scenarios = append(report.Scenarios, record)
 	}
+}
+
+func (report *Report) addFinding(f *Finding) {
+	if f.advice {
+		report.Advice = append(report.Advice, f)
+	} else {
+		report.Findings = append(report.Findings, f)
+	}
+}
+
+func (report *Report) countSchedules(results []*result) {
+	record := &report.Schedules
+	for _, r := range results {
+		record.Runs++
+		switch {
+		case r.firstFault() != nil:
+			record.Failed++
+		case r.unfinished != "":
+			record.Unfinished = append(record.Unfinished, UnfinishedRun{r.scenario.Name, r.seed, r.unfinished})
+		case !r.passed:
+			record.NotReached++
+		}
+		if r.passed || r.tested() {
+			record.parts = append(record.parts, r.scenario.Part)
+		}
+	}
+}
+
+// hasTested reports whether a scenario of a part ran. Its random schedules count only if no scenario was selected.
+func (report *Report) hasTested(p PartRecord) bool {
+	own := slices.DeleteFunc(slices.Clone(report.Scenarios), func(s ScenarioRecord) bool { return s.Part != p.Part })
+	if len(own) == 0 {
+		return slices.Contains(report.Schedules.parts, p.part)
+	}
+	return slices.ContainsFunc(own, ScenarioRecord.ran)
 }
 
 // summarize gives a scenario the worst result of the runs that got through their set-up.
@@ -146,10 +191,10 @@ func (report *Report) count(result string) int {
 // ran, and if the user has named the parts, all of them must be written.
 func (report *Report) finish(named bool) {
 	report.Wall = time.Since(report.Started).Seconds()
-	report.Passed = len(report.Findings) == 0 && len(report.Unfinished) == 0 && len(report.Scenarios) > 0 && !report.Interrupted
+	isComplete := len(report.Unfinished) == 0 && !report.Interrupted
+	report.Passed = isComplete && len(report.Findings) == 0 && len(report.Scenarios)+report.Schedules.Runs > 0
 	for _, p := range report.Parts {
-		ran := slices.ContainsFunc(report.Scenarios, func(s ScenarioRecord) bool { return s.Part == p.Part && s.ran() })
-		if !ran && (named || p.Status == checked) {
+		if !report.hasTested(p) && (named || p.Status == checked) {
 			report.Passed = false
 		}
 	}

@@ -3,16 +3,21 @@ package checkcmd
 import (
 	"cmp"
 	"encoding/json"
+	"math"
 	"os"
+	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+	"time"
+	"unicode"
 
 	"pontoon.dev/go-shim/lab/conformance"
 	"pontoon.dev/go-shim/lab/conformance/rig"
 
+	"pontoon.dev/labrun/internal/explain/phrase"
 	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/passes/failure"
 )
 
 // result is one run of one scenario.
@@ -20,9 +25,11 @@ type result struct {
 	scenario *conformance.Scenario
 	run      *passes.Run
 	seed     uint64
+	kept     string // the steps that a random schedule was limited to, as in -steps
 
 	steps        []rig.Record
 	observations []observation
+	hasEnded     bool   // its journal is complete
 	passed       bool   // it ran to its end
 	unreached    string // why it did not, if the scenario gave up
 	exempt       bool   // it gave up because it does not apply to this Raft
@@ -36,8 +43,15 @@ type observation struct {
 	invariant *rig.Rule // nil if the scenario's expectation failed
 	steps     int       // how many steps came before it
 	inSetUp   bool
-	details   []string // stack frames
-	place     string   // tells crashes apart
+	traced    bool            // a rule of labrun explain saw it in the trace
+	details   []string        // for the full report
+	stack     []failure.Frame // of a panic
+	site      string          // tells crashes apart
+}
+
+// isLike reports whether two observations are of the same kind.
+func (o observation) isLike(other observation) bool {
+	return o.Kind == other.Kind && o.Invariant == other.Invariant && o.site == other.site
 }
 
 func readJournal(dir string) []rig.Record {
@@ -60,6 +74,7 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 	r := &result{scenario: scenario, run: run, seed: run.Seed}
 	started, ended := false, false
 	for _, record := range journal {
+		record.Facts = cmp.Or(record.Facts, &rig.Facts{Brief: record.Text}) // the scenarios may be older than labrun
 		switch record.Kind {
 		case rig.Unusable:
 			r.unusable, ended = record.Text, true
@@ -71,7 +86,7 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 			o := r.observe(record)
 			o.invariant = invariant(record.Invariant)
 			if o.invariant == rig.CallsReturn {
-				o.details = lockWaits(run.Failure.Lines)
+				o.details = lockWaits(run.Failure)
 			}
 		case rig.Failed:
 			r.observe(record)
@@ -84,6 +99,7 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 			r.passed, ended = true, true
 		}
 	}
+	r.hasEnded = ended
 	switch {
 	case ended:
 	case run.Late:
@@ -124,41 +140,60 @@ func invariant(id string) *rig.Rule {
 func (r *result) tested() bool { return len(r.steps) > 0 && r.steps[len(r.steps)-1].Kind == rig.Tested }
 
 func (r *result) observe(record rig.Record) *observation {
-	r.observations = append(r.observations, observation{Record: record, steps: len(r.steps), inSetUp: !r.tested()})
+	r.observations = append(r.observations, observation{Record: record, steps: len(r.steps), inSetUp: !r.tested() || record.Exempt})
 	return &r.observations[len(r.observations)-1]
 }
 
-var (
-	numbers  = regexp.MustCompile(`0x[0-9a-f]+|\d+`)
-	ownFrame = regexp.MustCompile(`\b(rig|entry|conformance)/\w+\.go:\d+`)
-)
-
-func (r *result) observeCrash() {
-	failure := r.run.Failure
-	record := rig.Record{Text: "The process ended: " + failure.Text}
-	if r.run.How() == "exit" && failure.Text != r.run.Reason {
-		record.Text = "The process exited."
-		if !strings.HasPrefix(failure.Text, "labrun check") {
-			record.Text += " Its last output was: " + failure.Text
-		}
-	}
-	o := r.observe(record)
-	o.invariant = rig.NoCrash
-	for _, line := range failure.Lines {
-		if r.run.How() == "panic" && strings.HasPrefix(line, "    ") && !ownFrame.MatchString(line) {
-			o.details = append(o.details, strings.TrimSpace(line))
-		}
-	}
-	// The innermost frame is often an accessor of the log, which many bugs share.
-	o.place = cmp.Or(strings.Join(o.details[:min(2, len(o.details))], " "), numbers.ReplaceAllString(record.Text, ""))
+// isOwn reports whether a frame is in the code of the scenarios.
+func isOwn(f failure.Frame) bool {
+	return slices.Contains([]string{"rig", "entry", "conformance"}, path.Dir(f.Place))
 }
 
-// lockWaits returns the lines of a failure that say where goroutines wait for a lock.
-func lockWaits(lines []string) []string {
-	var waits []string
-	for _, line := range lines {
-		if strings.Contains(line, ": sync.") && strings.Contains(line, "Lock") && !ownFrame.MatchString(line) {
-			waits = append(waits, strings.TrimSpace(line))
+// afterAll is the time of a crash, which has no record in the journal.
+const afterAll = time.Duration(math.MaxInt64)
+
+func (r *result) observeCrash() {
+	ending := r.run.Failure
+	text, site := "The process ended: "+ending.Text, ""
+	switch {
+	case ending.Crash != nil:
+		text = "The process ended: " + ending.Crash.Reason
+	case r.run.How() != "exit" || ending.Text == r.run.Reason:
+	case strings.HasPrefix(ending.Text, "labrun check"): // the last output is a step
+		text = "The process exited."
+	default:
+		text = "The process exited. Its last output was: " + ending.Text
+	}
+	o := r.observe(rig.Record{Kind: rig.Violated, At: afterAll, Invariant: rig.NoCrash.ID, Text: text, Facts: &rig.Facts{Brief: phrase.Sentence(text)}})
+	o.invariant = rig.NoCrash
+	if ending.Crash != nil {
+		o.Facts.Brief = phrase.Sentence(ending.Crash.Reason)
+		o.stack = slices.DeleteFunc(slices.Clone(ending.Crash.Stack), isOwn)
+	}
+	for i, frame := range o.stack {
+		o.details = append(o.details, frame.String())
+		if i < siteFrames {
+			site += frame.Place + " "
+		}
+	}
+	o.site = cmp.Or(site, strings.Map(withoutDigits, text)) // an exit has only the Raft's own message
+}
+
+// siteFrames is how many frames identify a panic. The innermost is often an accessor of the log, which many bugs share.
+const siteFrames = 2
+
+func withoutDigits(r rune) rune {
+	if unicode.IsDigit(r) {
+		return -1
+	}
+	return r
+}
+
+// lockWaits says where the Raft's goroutines wait for a lock.
+func lockWaits(ending failure.Summary) (waits []string) {
+	for _, frame := range ending.LockWaits {
+		if !isOwn(frame) {
+			waits = append(waits, "a goroutine waits for a lock at "+frame.String())
 		}
 	}
 	return waits

@@ -27,6 +27,7 @@ type runner struct {
 	binary      *testcmd.Binary
 	jobs, count int
 	seed        uint64
+	steps       string        // the value of -steps
 	cpu         time.Duration // limit of each run; 0 is none
 	screen      *passes.Screen
 	failFast    bool    // no run starts after an unfinished one
@@ -132,7 +133,11 @@ func (r *runner) progress(runs int, notes []string) {
 		}
 	}
 	r.done += runs
-	text := fmt.Sprintf("%d of %d %s done", r.done, r.total, r.unit)
+	r.show(fmt.Sprintf("%d of %d %s done", r.done, r.total, r.unit))
+}
+
+// show replaces the line of progress, or prints one from time to time if the output is not a terminal.
+func (r *runner) show(text string) {
 	if r.screen.Draw(text); r.screen == nil && time.Since(r.shown) >= progressEvery {
 		r.shown = time.Now()
 		fmt.Fprintln(os.Stderr, "labrun:", text)
@@ -145,6 +150,7 @@ type batch struct {
 	*runner
 	scenarios []*conformance.Scenario
 	keeper    *passes.Keeper // for logs and traces; nil if the runs are not recorded
+	kept      string         // the steps of a random schedule, as in -steps
 	results   []*result
 }
 
@@ -184,7 +190,7 @@ func (b *batch) Begin(test string, pass int) []string {
 	if b.keeper != nil {
 		traces = dir
 	}
-	return []string{dirSetting + dir, trace.DirEnv + "=" + traces, trace.LinesEnv + "=" + traces}
+	return []string{dirSetting + dir, trace.DirEnv + "=" + traces, trace.LinesEnv + "=" + traces, conformance.StepsEnv + "=" + b.kept}
 }
 
 func (b *batch) once(ctx context.Context, test string, settings ...string) virtual.Outcome {
@@ -202,7 +208,10 @@ func (b *batch) End(run *passes.Run) {
 	defer os.RemoveAll(dir)
 	scenario := b.scenarios[slices.IndexFunc(b.scenarios, func(s *conformance.Scenario) bool { return s.Name == run.Test })]
 	r := newResult(scenario, run, readJournal(dir))
-	if b.keeper != nil {
+	if isRandom(scenario) {
+		applyTraceRules(dir, []*result{r})
+	}
+	if b.keeper != nil && (run.Failed() || len(r.observations) > 0) {
 		run.Trace = keepTrace(dir, b.keeper, run)
 	}
 	b.mu.Lock()

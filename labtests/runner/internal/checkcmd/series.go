@@ -12,6 +12,7 @@ import (
 	"pontoon.dev/go-shim/trace"
 
 	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/passes/failure"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -43,6 +44,7 @@ func (r *runner) runInSeries(ctx context.Context, scenarios []*conformance.Scena
 }
 
 // series runs scenarios in one process. If one of them ends the process, the rest have no result.
+// Random schedules are not repeated alone, so their series is traced, and its end is their result.
 func (r *runner) series(
 	ctx context.Context, scenarios []*conformance.Scenario, seed uint64, settings ...string,
 ) (results []*result, notes []string) {
@@ -55,16 +57,30 @@ func (r *runner) series(
 	for _, s := range scenarios {
 		names = append(names, s.Name)
 	}
-	settings = slices.Concat(settings, virtual.Seed(seed), []string{trace.DirEnv + "="})
-	outcome := r.start(ctx, dir, strings.Join(names, " "), settings...)
+	random, traces := slices.ContainsFunc(scenarios, isRandom), ""
+	if random {
+		traces = dir
+	}
+	if r.binary.Seeded {
+		settings = slices.Concat(settings, virtual.Seed(seed))
+	}
+	outcome := r.start(ctx, dir, strings.Join(names, " "), append(settings, trace.DirEnv+"="+traces, trace.LinesEnv+"=")...)
+	run := &passes.Run{Seed: seed}
+	if random && outcome.Verdict == virtual.Fail {
+		run.Outcome, run.Failure = outcome, failure.Fold(&outcome, r.binary.GoRoot)
+	}
 	journals := map[string][]rig.Record{}
 	for _, record := range readJournal(dir) {
 		journals[record.Scenario] = append(journals[record.Scenario], record)
 	}
 	for _, s := range scenarios {
 		if journal := journals[s.Name]; journal != nil {
-			results = append(results, newResult(s, &passes.Run{Seed: seed}, journal))
+			results = append(results, newResult(s, run, journal))
 		}
+	}
+	run.Output, run.Timed = nil, nil // of hundreds of runs it would not fit
+	if random {
+		applyTraceRules(dir, results)
 	}
 	return results, outcome.Notes
 }

@@ -2,6 +2,7 @@ package checkcmd
 
 import (
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -22,7 +23,7 @@ func TestLinesShowTheStepUnderTest(t *testing.T) {
 			t.Fatalf("%s: no finding: %v", c.bug, err)
 		}
 		f := report.Findings[0]
-		want := strings.Replace(c.want, "ACCUSED", serverName.FindString(f.Seen)[1:], 1)
+		want := strings.Replace(c.want, "ACCUSED", strconv.Itoa(f.Servers[0]), 1)
 		if lines := strings.Join(f.Lines, "\n"); !regexp.MustCompile(`(?m)^\d\.\d+ s: .*` + want).MatchString(lines) {
 			t.Errorf("%s: want %s within the first ten seconds:\n%s", c.bug, want, lines)
 		}

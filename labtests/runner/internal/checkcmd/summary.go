@@ -3,16 +3,20 @@ package checkcmd
 import (
 	"cmp"
 	"fmt"
-	"regexp"
+	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"pontoon.dev/go-shim/lab/conformance/rig"
+
+	"pontoon.dev/labrun/internal/explain/source"
 )
 
 // screenLines leaves one line of a standard terminal for the prompt.
 const screenLines = 23
+
+// maxSentenceLines limits only text that labrun does not control, such as the message of a panic.
+const maxSentenceLines = 5
 
 // severity orders the summary. A lower value comes first.
 type severity int
@@ -29,31 +33,14 @@ func (f *Finding) severity() severity {
 	switch {
 	case f.crashed():
 		return crash
-	case f.brokenRule() == rig.CallsReturn.ID:
+	case f.Blocked != "":
 		return deadlock
-	case gaveUp.MatchString(f.briefSeen()):
+	case f.facts.Waited:
 		return noProgress
 	case f.Violated != nil:
 		return brokenInvariant
 	}
 	return wrongAction
-}
-
-func (f *Finding) brokenRule() string {
-	if f.Violated != nil {
-		return f.Violated.ID
-	}
-	return f.ID
-}
-
-// isSameBug reports whether two findings break the same rule at the same line. Different callers make
-// different bugs, because many share an accessor of the log. A line that was reached without a caller matches any.
-func (f *Finding) isSameBug(other *Finding) bool {
-	if f.place.Stack == "" || f.brokenRule() != other.brokenRule() {
-		return false
-	}
-	a, b := f.place.Stack+" < ", other.place.Stack+" < "
-	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }
 
 // distinctBugs returns the first finding of each bug, the most severe first, and the other findings.
@@ -69,118 +56,145 @@ func distinctBugs(findings []*Finding) (bugs, repeats []*Finding) {
 	return bugs, repeats
 }
 
-// summaryLines returns the entries of the bugs and the advice in at most room lines. Advice gives way only
-// if the first bug would otherwise lose its full entry, or another bug its only line.
-func summaryLines(bugs []*Finding, repeats int, advice []*Finding, room int) []string {
-	var adviceLines []string
-	for _, f := range advice {
-		adviceLines = append(adviceLines, f.oneLine("Advice: ", f.recommendation()))
-	}
-	if len(bugs) == 0 {
-		return limit(adviceLines, room, "advice")
-	}
-	heading := "Summary. One bug can cause several entries, so fix the first and check again."
-	if repeats > 0 {
-		heading += fmt.Sprintf(" (%d more at these lines: see -v)", repeats)
-	}
-	room-- // for the heading
-	needed := len(bugs[0].entry(1)) + len(bugs) - 1
-	adviceLines = limit(adviceLines, room-needed, "advice")
-	return slices.Concat([]string{heading}, bugLines(bugs, room-len(adviceLines)), adviceLines)
-}
+// form is how much an entry of the summary says. Every form has the whole observation.
+type form int
 
-// bugLines gives as many bugs a full entry as leaves one line for each of the others. The first always gets one.
-func bugLines(bugs []*Finding, room int) []string {
-	var full, short []string
+const (
+	shortForm  form = iota // with the line, and the flags that show the rest
+	middleForm             // also with what that line did
+	fullForm               // also with the rule, and the whole command
+)
+
+// summaryLines returns the entries of the bugs and the advice in at most room lines. The first bug always has the
+// full form. Every other entry gets the short form before any gets a longer one.
+func summaryLines(bugs []*Finding, repeats int, advice []*Finding, room int) []string {
+	var lines []string
+	if len(bugs) > 0 {
+		lines = []string{"Summary. One bug can cause several entries, so fix the first and check again."}
+		if repeats > 0 {
+			lines[0] += fmt.Sprintf(" (%d more at these lines: see -v)", repeats)
+		}
+		lines = append(lines, bugs[0].entry(entryNumber(1), fullForm)...)
+		bugs = bugs[1:]
+	} else if len(advice) > 0 {
+		lines = []string{"Summary. The labs allow the following."}
+	}
+	var entries, adviceEntries [][]string
 	for i, f := range bugs {
-		entry, later := f.entry(i+1), len(bugs)-i-1
-		fits := short == nil && len(full)+len(entry)+later <= room
-		if i == 0 || fits {
-			full = append(full, entry...)
-		} else {
-			short = append(short, f.oneLine(entryNumber(i+1), f.briefSeen()))
+		entries = append(entries, f.entry(entryNumber(i+2), shortForm))
+	}
+	for _, f := range advice {
+		adviceEntries = append(adviceEntries, f.entry("Advice: ", shortForm))
+	}
+	room -= len(lines)
+	entries, counted := limit(entries, room-min(len(advice), 1), "findings")
+	room -= len(slices.Concat(entries...)) + len(counted)
+	adviceEntries, countedAdvice := limit(adviceEntries, room, "advice")
+	room -= len(slices.Concat(adviceEntries...)) + len(countedAdvice)
+	for _, longer := range []form{middleForm, fullForm} {
+		for i, entry := range entries {
+			if other := bugs[i].entry(entryNumber(i+2), longer); len(other)-len(entry) <= room {
+				entries[i] = other
+				room -= len(other) - len(entry)
+			}
 		}
 	}
-	return append(full, limit(short, room-len(full), "findings")...)
+	return slices.Concat(lines, slices.Concat(entries...), counted, slices.Concat(adviceEntries...), countedAdvice)
 }
 
-// limit replaces the lines that do not fit by one that counts them.
-func limit(lines []string, room int, noun string) []string {
-	kept := max(room, 1) - 1
-	if len(lines) <= kept+1 {
-		return lines
+// limit returns the entries that fit into some lines. If it leaves any out, it also returns a line that counts them.
+func limit(entries [][]string, room int, noun string) (kept [][]string, counted []string) {
+	if len(entries) == 0 || len(slices.Concat(entries...)) <= room {
+		return entries, nil
 	}
-	return append(lines[:kept:kept], fmt.Sprintf("Further %s: %d, which -v prints.", noun, len(lines)-kept))
+	for kept = entries; len(kept) > 0 && len(slices.Concat(kept...)) >= room; {
+		kept = kept[:len(kept)-1]
+	}
+	return kept, []string{fmt.Sprintf("Further %s: %d, which -v prints.", noun, len(entries)-len(kept))}
 }
 
 func entryNumber(n int) string { return fmt.Sprintf("%2d. ", n) }
 
-// entry says what happened, at which line or else against which rule, and how to see the rest.
-func (f *Finding) entry(number int) []string {
+// entry says what happened, where, and how to see the rest.
+func (f *Finding) entry(prefix string, length form) []string {
 	const indent = "    "
-	lines := shorten(wrapped(entryNumber(number), f.briefSeen()+" "+f.laggards()), maxFieldLines)
-	context := ""
-	if f.place.Stack != "" {
-		context = f.place.Stack + " " + f.place.Action + "."
-	} else if f.Tested != nil {
-		context = "The scenario tests: " + f.Tested.Text
-	} else if f.Violated != nil {
-		context = "That violates: " + f.Violated.Text
+	paragraph := func(prefix, text string) []string { return shorten(wrapped(prefix, text), maxSentenceLines) }
+	switch {
+	case length == fullForm:
+		lines := paragraph(prefix, f.sentence())
+		for _, text := range f.context() {
+			lines = append(lines, paragraph(indent, text)...)
+		}
+		return append(lines, indent+cmp.Or(f.Replay, "For the details, add "+f.flags()))
+	case f.Line == "":
+		return f.withFlags(paragraph(prefix, f.sentence()), prefix)
+	case length == middleForm:
+		return f.withFlags(paragraph(prefix, f.sentence()+" "+f.place.String()), prefix)
 	}
-	if context != "" {
-		lines = append(lines, shorten(wrapped(indent, context), maxFieldLines)...)
-	}
-	return append(lines, indent+cmp.Or(f.Replay, "For the details, add -run "+f.Scenario))
+	return f.withFlags(paragraph(prefix, f.shortPlace()+": "+f.sentence()), prefix)
 }
 
-// appliedState matches one server in the text of rig.Cluster.States.
-var appliedState = regexp.MustCompile(`(S\d) [a-z ]+ term \d+ and has applied up to index (\d+)`)
+// shortPlace returns a finding's line. For a panic it adds the caller, because many bugs panic in one accessor of the log.
+func (f *Finding) shortPlace() string {
+	if stack := f.fault.stack; len(stack) > 1 {
+		return f.Line + " < " + path.Base(stack[1].Place)
+	}
+	return f.Line
+}
 
-// laggards says which of the servers that should have applied a command are behind. It is "" for other findings.
-func (f *Finding) laggards() string {
-	awaited, states, _ := strings.Cut(f.Seen, " did not all apply ")
-	var servers []string
-	var applied []int
-	for _, m := range appliedState.FindAllStringSubmatch(states, -1) {
-		if strings.Contains(awaited, m[1]) {
-			index, _ := strconv.Atoi(m[2]) // it has only digits
-			servers = append(servers, m[1])
-			applied = append(applied, index)
-		}
+// context returns the sentence about a finding's line. Unless that line is the fault itself, it adds the
+// evidence from the trace, or else the rule.
+func (f *Finding) context() (sentences []string) {
+	if f.Line != "" {
+		sentences = append(sentences, f.place.String())
 	}
-	if len(servers) < 2 {
-		return ""
+	switch {
+	case f.fault.traced:
+		sentences = append(sentences, f.Seen)
+	case f.hasOffendingLine():
+	case f.Tested != nil && f.Tested.ID == f.ID:
+		sentences = append(sentences, "The scenario tests: "+f.Tested.Text)
+	case f.Violated != nil && (f.Line == "" || !f.facts.Waited):
+		sentences = append(sentences, "That violates: "+f.Violated.Text)
 	}
-	highest := slices.Max(applied)
+	return sentences
+}
+
+// withFlags ends an entry with the flags that show its details. They stay in one piece.
+func (f *Finding) withFlags(lines []string, prefix string) []string {
+	flags, last := "("+f.flags()+")", len(lines)-1
+	if len(lines[last])+1+len(flags) > width {
+		return append(lines, strings.Repeat(" ", len(prefix))+flags)
+	}
+	lines[last] += " " + flags
+	return lines
+}
+
+func (f *Finding) flags() string {
+	if f.isRandom() {
+		return fmt.Sprintf("-run %s -seed %d -count 1", f.Scenario, f.Seed) // which shortens it again
+	}
+	return "-run " + f.Scenario
+}
+
+// sentence returns the observation. For a stall, it says which servers are behind instead of listing all states.
+func (f *Finding) sentence() string {
+	states := f.awaited()
+	if f.topic() != source.OfStall || len(f.facts.Servers) < 2 || f.advice || len(states) == 0 {
+		return f.facts.Brief
+	}
+	highest := slices.MaxFunc(states, func(a, b rig.State) int { return a.Applied - b.Applied }).Applied
 	var behind []string
-	for i, server := range servers {
-		if applied[i] < highest {
-			behind = append(behind, fmt.Sprintf("%s is behind, at index %d of %d.", server, applied[i], highest))
+	for _, s := range states {
+		if s.Applied < highest {
+			behind = append(behind, fmt.Sprintf("S%d is behind, at index %d of %d.", s.ID, s.Applied, highest))
 		}
 	}
-	return cmp.Or(strings.Join(behind, " "), fmt.Sprintf("Each has applied up to index %d.", highest))
-}
-
-// recommendation returns the first sentence of the rule that a piece of advice is about. Its observation
-// would make sense only with the steps.
-func (f *Finding) recommendation() string {
-	for _, rule := range []*RuleRecord{f.Violated, f.Tested} {
-		if rule != nil && rule.ID == f.ID {
-			return strings.SplitAfter(rule.Text, ". ")[0]
-		}
+	switch {
+	case !slices.ContainsFunc(states, func(s rig.State) bool { return s.Leads }):
+		return f.facts.Brief + " None of them leads."
+	case behind == nil:
+		return f.facts.Brief + fmt.Sprintf(" Each has applied up to index %d.", highest)
 	}
-	return f.briefSeen()
-}
-
-// oneLine is the shortest form of an entry. It ends with the flag that shows the rest.
-func (f *Finding) oneLine(prefix, sentence string) string {
-	if line, _, _ := strings.Cut(f.place.Stack, " "); line != "" {
-		prefix += line + ": "
-	}
-	text := prefix + strings.Join(strings.Fields(sentence), " ")
-	flag := " (-run " + f.Scenario + ")"
-	if room := width - len(flag); len(text) > room {
-		text = text[:strings.LastIndexByte(text[:room-1], ' ')] + " …" // the prefix has a space
-	}
-	return text + flag
+	return f.facts.Brief + " " + strings.Join(behind, " ")
 }

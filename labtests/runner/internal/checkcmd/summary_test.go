@@ -6,17 +6,24 @@ import (
 	"strings"
 	"testing"
 
+	"pontoon.dev/go-shim/lab/conformance/rig"
+
 	"pontoon.dev/labrun/internal/explain/source"
 )
 
 func violation(scenario, rule, line string) *Finding {
-	return &Finding{Scenario: scenario, Violated: ruleRecord(invariant(rule)), Seen: "It failed.", place: source.Place{Stack: line}}
+	f := &Finding{Scenario: scenario, Violated: ruleRecord(invariant(rule)), facts: rig.Facts{Brief: "It failed."}}
+	if rule == rig.CallsReturn.ID {
+		f.Blocked = "Start"
+	}
+	f.locate(source.Place{Stack: line})
+	return f
 }
 
 func TestSummaryOrdersAndMergesFindings(t *testing.T) {
 	bugs, repeats := distinctBugs([]*Finding{
-		{Scenario: "stalls", Seen: "S0 elected no leader within 30s."},
-		{Scenario: "votes", Seen: "S0 granted its vote."},
+		{Scenario: "stalls", facts: rig.Facts{Waited: true}},
+		{Scenario: "votes"},
 		violation("twice", "apply-once", "raft.go:1"),
 		violation("duplicate", "apply-once", "raft.go:1"),
 		violation("duplicate-with-caller", "apply-once", "raft.go:1 < raft.go:7"),
@@ -42,7 +49,7 @@ func TestSummaryFitsOneScreen(t *testing.T) {
 	several := func(n int) (all []*Finding) {
 		for i := range n {
 			f := violation(fmt.Sprint("scenario-", i), "apply-once", fmt.Sprint("raft.go:", i))
-			f.Seen = strings.Repeat("word ", 80)
+			f.facts.Brief = strings.Repeat("word ", 80)
 			all = append(all, f)
 		}
 		return all
@@ -75,7 +82,17 @@ func TestSummaryNamesTheLine(t *testing.T) {
 	for _, c := range []struct{ bug, scenarios, want string }{
 		{"prev-within-snapshot", "within-snap", `termAt < \S*append.go:\d+ \S*AppendEntries panics`},
 		{"exits-in-install", "install-prefix", `bugs.go:\d+ quit < snapshot.go:\d+ InstallSnapshot ends the process`},
-		{"start-keeps-lock", "start-on-follower", `raft.go:\d+ Start takes a lock`},
+		{"start-keeps-lock", "start-on-follower", `raft.go:\d+ Start returns without releasing the lock that it took at raft.go:\d+`},
+		{"sends-snapshot-with-lock", "outdated-snapshot-call", `snapshot.go:\d+ InstallSnapshot is blocked in a send on applyCh`},
+		{"panics-with-brackets", "install-prefix", `panic: no room in \[2, 5\]\. snapshot.go:\d+`},
+		{"restart-clears-vote", "voter-restarts", `had two leaders.* At raft.go:\d+ readPersist.func\d, S\d sets votedFor from \d to -1`},
+		{"commits-old-term", "figure-8", `At append.go:\d+ advanceCommit, S\d sets commitIndex from 1 to 2`},
+		{"always-truncates", "^outdated-append$", `At append.go:\d+ AppendEntries, S\d sets len\(log\) from \d to`},
+		// A stall names the first stage that did not complete.
+		{"term-or-index-lower", "candidate-newer-log", `None of them leads. At election.go:\d+ RequestVote, S\d rejects .* lastLogIndex 2`},
+		{"never-backs-up", "short-follower", `AppendEntries, S\d rejects an AppendEntries .* which has nextIndex\[\d\] = 7`},
+		{"needs-all-copies", "two-of-three-copies", `sets matchIndex\[\d\] from 1 to 2, but keeps commitIndex = 1`},
+		{"applies-nothing", "three-commands$", `sets lastApplied from 0 to 1, but delivers nothing after index 0`},
 		{"heartbeat-after-unlock", "deposed-before-lock", `append.go:\d+ .* sends the request`},
 		{"wrong-snapshot-index", "install-prefix|from-restarted", `1 more at these lines.* raft.go:\d+ applier.* sends it on applyCh`},
 		// Two bugs can show at the same line, so the second is no duplicate.

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"pontoon.dev/go-shim/lab/conformance/rig"
 )
 
 func reportOf(t *testing.T, bug, scenario string) *Report {
@@ -59,7 +61,7 @@ func TestReportWording(t *testing.T) {
 		{"third server", "voter-keeps-timer", "candidate-meets-leader", `the third server started an election: .* 0 findings`},
 		{"no bare duration", "timer-resets-end", "idle-leader", `saw: S\d had left term`},
 		{"heartbeat interval", "timer-resets-end", "idle-leader", `Summary.* heartbeats were up to 1\d\dms apart`},
-		{"overtaken command", "snapshot-overtakes", "behind-commands", `after the snapshot up to index 8\. violates: apply-in-order`},
+		{"overtaken command", "snapshot-overtakes", "behind-commands", `after the snapshot up to index 8\. where: .* violates: apply-in-order`},
 		{"snapshot's line", "snapshot-overtakes", "behind-commands", `Summary.* on applyCh, after bugs.go:\d+ deliver sent the snapshot`},
 		{"delays", "start-index-after-unlock", "concurrent-starts", `A correct Raft tolerates`},
 		{"guide to terms", "candidate-stays", "candidate-meets-leader", `read: labrun guide isolated-server`},
@@ -77,14 +79,43 @@ func TestReportWording(t *testing.T) {
 }
 
 func TestSummaryNamesTheServersThatAreBehind(t *testing.T) {
-	const states = " did not all apply a new command within 30s. S0 leads term 1 and has applied up to index 11; " +
-		"S1 is in term 1 and has applied up to index 11; S2 is in term 1 and has applied up to index 5."
-	for servers, want := range map[string]string{
-		"S0, S1 and S2": "30s. S2 is behind, at index 5 of 11. For",
-		"S0 and S1":     "30s. Each has applied up to index 11. For",
+	states := []rig.State{{ID: 0, Applied: 11, Leads: true}, {ID: 1, Applied: 11}, {ID: 2, Applied: 5}}
+	for want, servers := range map[string][]int{
+		"S2 is behind, at index 5 of 11.":  {0, 1, 2},
+		"Each has applied up to index 11.": {0, 1},
+		"None of them leads.":              {1, 2},
 	} {
-		if text := printed(&Report{Findings: []*Finding{{Seen: servers + states}}}); !strings.Contains(text, want) {
-			t.Errorf("want %q: %s", want, text)
+		stall := &Finding{facts: rig.Facts{Brief: "Any wording.", Waited: true, Servers: servers, States: states}}
+		if got := stall.sentence(); got != "Any wording. "+want {
+			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestAdviceIsTheWholeObservation(t *testing.T) {
+	for bug, scenario := range map[string]string{
+		"ignores-kill": "killed-server", "entries-alias-log": "deposed-before-encoding", "step-down-clears-vote": "vote-after-stepping-down",
+	} {
+		report := reportOf(t, bug, scenario)
+		_, summary, _ := strings.Cut(printed(report), "Summary.")
+		if f := report.Advice[0]; !strings.Contains(summary, "Advice: "+f.Line+": "+f.Seen) || f.Line == "" {
+			t.Errorf("%s: %s", bug, summary)
+		}
+	}
+}
+
+func TestScenarioWithoutItsPremiseDoesNotBlameItsRule(t *testing.T) {
+	for _, c := range []struct{ bug, scenario string }{
+		{"sends-after-stepping-down", "deposed-before-encoding"},
+		{"snapshot-sent-once", "higher-term-snapshot-reply"},
+	} {
+		if report := reportOf(t, c.bug, c.scenario); len(report.Advice) > 0 || strings.Contains(printed(report), "tests:") {
+			t.Errorf("%s blames %s", c.scenario, c.bug)
+		}
+	}
+	// This leader never sends its snapshot. That is still a stall.
+	report := reportOf(t, "snapshot-after-rejection+never-backs-up", "conflicting-installs")
+	if len(report.Findings) != 1 || report.Findings[0].ID != rig.Progress.ID || report.Findings[0].Tested != nil {
+		t.Error("want only a violation of progress")
 	}
 }

@@ -38,6 +38,9 @@ type extra struct {
 	hasLed bool
 	voters map[[2]int]bool // by term and server
 
+	acks    map[[2]int]int // by term and last index
+	shipped [15][2]int     // the term and the index of the last snapshot that each peer was sent
+
 	replied [15]time.Time // when each peer last replied to the leader
 	beats   int           // the requests that it has received from leaders
 }
@@ -244,6 +247,29 @@ func (rf *Raft) holdIdleLock() {
 	rf.calls.Lock()
 	defer rf.calls.Unlock()
 	<-rf.done
+}
+
+// countAck commits by the number of replies, although one follower may send several for the same entries.
+func (rf *Raft) countAck(args *AppendEntriesArgs) {
+	last := args.PrevLogIndex + len(args.Entries)
+	if rf.acks == nil {
+		rf.acks = map[[2]int]int{}
+	}
+	if len(args.Entries) == 0 || last <= rf.commitIndex || rf.termAt(last) != rf.currentTerm {
+		return
+	}
+	key := [2]int{rf.currentTerm, last}
+	if rf.acks[key]++; rf.acks[key] >= len(rf.peers)/2 {
+		rf.commitIndex = last
+		rf.applyCond.Broadcast()
+	}
+}
+
+// hasShipped reports whether a peer was already sent the current snapshot in this term, and notes that it has now.
+func (rf *Raft) hasShipped(peer int) bool {
+	before := rf.shipped[peer]
+	rf.shipped[peer] = [2]int{rf.currentTerm, rf.base}
+	return before == rf.shipped[peer]
 }
 
 // Ballot is a reply to RequestVote that travels as a request.

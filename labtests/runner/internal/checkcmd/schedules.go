@@ -1,0 +1,177 @@
+package checkcmd
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"pontoon.dev/go-shim/lab/conformance"
+)
+
+const (
+	// schedulesInSeries is how many random schedules share a process and a trace.
+	schedulesInSeries = 9
+	// maxExamined is how many runs with one kind of fault are recorded to see whether they show different bugs.
+	maxExamined = 3
+)
+
+func isRandom(s *conformance.Scenario) bool { return slices.Contains(conformance.Schedules, s) }
+
+func isScripted(s *conformance.Scenario) bool { return !isRandom(s) }
+
+func (f *Finding) isRandom() bool { return f.shown != nil && isRandom(f.shown.scenario) }
+
+// runSchedules runs the random schedules with one seed after the other. Once the check has a finding, it ends when
+// their share of the CPU time is used.
+func (c *checker) runSchedules(ctx context.Context, schedules []*conformance.Scenario, hasFinding bool) (results []*result) {
+	c.done, c.total, c.unit = 0, len(schedules)*c.count, "random schedules"
+	defer c.screen.Erase()
+	var running sync.WaitGroup
+	slots := make(chan struct{}, c.jobs)
+	isOver := func() bool {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return ctx.Err() != nil || (hasFinding && c.share.isUsed(searchShare))
+	}
+	for i := 0; i < c.count && !isOver(); i++ {
+		for series := range slices.Chunk(schedules, c.seriesLength()) {
+			slots <- struct{}{}
+			running.Go(func() {
+				defer func() { <-slots }()
+				for len(series) > 0 && !isOver() && !c.givenUp("") {
+					begun := c.runSome(ctx, series, c.seed+uint64(i))
+					series = series[max(len(begun), 1):] // the last may have ended the process
+					c.mu.Lock()
+					results = append(results, begun...)
+					hasFinding = hasFinding || slices.ContainsFunc(begun, func(r *result) bool { return r.firstFault() != nil })
+					c.mu.Unlock()
+				}
+			})
+		}
+	}
+	running.Wait()
+	sortResults(results, schedules)
+	return results
+}
+
+// seriesLength is 1 without seeds, which a series needs.
+func (r *runner) seriesLength() int {
+	if !r.binary.Seeded {
+		return 1
+	}
+	return schedulesInSeries
+}
+
+// runSome runs schedules in one process, and returns those that began.
+func (r *runner) runSome(ctx context.Context, schedules []*conformance.Scenario, seed uint64) []*result {
+	begun, notes := r.series(ctx, schedules, seed, conformance.StepsEnv+"="+r.steps)
+	if ctx.Err() != nil {
+		begun = slices.DeleteFunc(begun, func(r *result) bool { return !r.hasEnded })
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, run := range begun {
+		run.kept = r.steps
+		if run.unfinished != "" {
+			r.costly = append(r.costly, run.scenario.Name)
+		}
+	}
+	r.progress(len(begun), notes)
+	return begun
+}
+
+// firstFault returns the first observation that is not advice, or nil. The later ones may follow from it.
+func (r *result) firstFault() *observation {
+	for i, o := range r.observations {
+		if !isAdvice(r, o) {
+			return &r.observations[i]
+		}
+	}
+	return nil
+}
+
+// reported returns what a random schedule has to report: its first fault, or else its advice. The rules that
+// were broken before a fault become its details, because one may be the cause.
+func (r *result) reported() []observation {
+	first := r.firstFault()
+	if first == nil {
+		return r.observations
+	}
+	fault := *first
+	for _, o := range r.observations {
+		if o.traced && o.invariant.Advice && o.At <= fault.At {
+			fault.details = append(slices.Clip(fault.details), "Before that: "+o.Facts.Brief)
+		}
+	}
+	return []observation{fault}
+}
+
+// candidates groups what the schedules have to report by kind. The groups with the worst faults come first, and
+// in each the runs with the fewest steps.
+func (c *checker) candidates(results []*result) (groups [][]*Finding) {
+	for _, r := range results {
+		for _, o := range r.reported() {
+			f := newFinding(c.subject.Tree, r, o, cmp.Or(o.invariant, r.scenario.Rule))
+			i := slices.IndexFunc(groups, func(g []*Finding) bool { return g[0].fault.isLike(o) })
+			if i < 0 {
+				i, groups = len(groups), append(groups, nil)
+			}
+			groups[i] = append(groups[i], f)
+		}
+	}
+	for _, g := range groups {
+		slices.SortStableFunc(g, func(a, b *Finding) int { return len(a.Steps) - len(b.Steps) })
+	}
+	slices.SortStableFunc(groups, func(a, b []*Finding) int { return cmp.Compare(a[0].precedence(), b[0].precedence()) })
+	return groups
+}
+
+// precedence orders faults so that a cause comes before the outcomes that it can explain.
+func (f *Finding) precedence() severity {
+	switch {
+	case f.advice:
+		return noProgress + 1
+	case f.isOutcome():
+		return wrongAction
+	}
+	return f.severity()
+}
+
+// addSchedules adds the findings of the random schedules that repeat no earlier one, each with its shortest schedule.
+func (c *checker) addSchedules(ctx context.Context, report *Report, results []*result) {
+	report.countSchedules(results)
+	isNew := func(f *Finding) bool {
+		known := slices.Concat(report.Findings, report.Advice)
+		i := slices.IndexFunc(known, f.repeats)
+		if i >= 0 && known[i].Scenario != f.Scenario && !slices.Contains(known[i].Also, f.Scenario) {
+			known[i].Also = append(known[i].Also, f.Scenario)
+		}
+		return i < 0
+	}
+	for _, group := range c.candidates(results) {
+		for i, f := range group[:min(len(group), maxExamined)] {
+			if i > 0 && c.share.isUsed(shrinkShare) {
+				break
+			}
+			// Its line can reveal a duplicate, but finding that takes another run.
+			if !isNew(f) || !c.examine(ctx, f) || !isNew(f) {
+				continue
+			}
+			if shorter := c.shrink(ctx, f); shorter != nil && c.examine(ctx, shorter) && isNew(shorter) {
+				f = shorter
+			}
+			report.addFinding(f)
+		}
+	}
+}
+
+// examine records a finding, and reports whether it counts. It does not if its fault shows only in a series, where
+// the Raft's package-level variables carry over from other schedules.
+func (c *checker) examine(ctx context.Context, f *Finding) bool {
+	if c.binary.Seeded {
+		f.Replay = c.options.replayCommand(f.shown)
+	}
+	c.record(ctx, []*Finding{f}, c.keeper)
+	return f.isRepeatable || !c.binary.Seeded || ctx.Err() != nil
+}
