@@ -26,7 +26,7 @@ type Facts struct {
 	States []State
 }
 
-// State is what the cluster knows about a running server. The fields are those of [Server].
+// State is what the cluster knows about a running server. Each field is as in [Server].
 type State struct {
 	ID, Term, Applied int
 	Leads             bool

@@ -31,7 +31,7 @@ type share time.Duration
 
 // The multiples of a share at which a phase ends. Neither decides whether the check passes.
 const (
-	searchShare = 2.0
+	searchShare = 1.9
 	shrinkShare = 2.3
 )
 

@@ -64,11 +64,12 @@ func compileAndCheck(ctx context.Context, o *options, subject *testcmd.Subject, 
 // checker is one run of labrun check.
 type checker struct {
 	*runner
-	options *options
-	subject *testcmd.Subject
-	keeper  *passes.Keeper
-	share   share     // is not set with -run
-	out     io.Writer // gets the findings of the scenarios before the random schedules start; nil if they wait
+	options  *options
+	subject  *testcmd.Subject
+	keeper   *passes.Keeper
+	examined int       // findings of random schedules
+	share    share     // is not set with -run
+	out      io.Writer // gets the findings of the scenarios before the random schedules start; nil if they wait
 }
 
 func newChecker(r *runner, o *options, subject *testcmd.Subject, out io.Writer) *checker {
@@ -84,8 +85,7 @@ func (c *checker) check(ctx context.Context, selected []*conformance.Scenario) (
 		return nil, err
 	}
 	schedules := slices.DeleteFunc(inCheckedParts(slices.Clone(selected), report.Parts), isScripted)
-	// A Raft that could not finish the scenarios would not finish these.
-	if len(schedules) > 0 && ctx.Err() == nil && len(report.Unfinished) == 0 {
+	if len(schedules) > 0 && ctx.Err() == nil && !c.givenUp("") {
 		if c.out != nil {
 			report.printEarly(c.out, c.options.verbosity())
 		}
@@ -93,7 +93,7 @@ func (c *checker) check(ctx context.Context, selected []*conformance.Scenario) (
 		if c.options.pattern.String() == "" {
 			c.share = share(cpuTime())
 		}
-		c.addSchedules(ctx, report, c.runSchedules(ctx, schedules, len(report.Findings) > 0))
+		c.addSchedules(ctx, report, c.runSchedules(ctx, schedules, len(report.Findings)+len(report.Unfinished) > 0))
 	}
 	report.Interrupted = ctx.Err() != nil
 	report.finish(c.options.part != "")

@@ -16,7 +16,7 @@ const undelayedSeeds = 8
 // noteDelays adds a note to a finding whose scenario passes when labrun delays no goroutine. It names no line,
 // because it has isolated none. A finding that needs no delay usually costs one run.
 func (r *runner) noteDelays(ctx context.Context, f *Finding) {
-	if !f.delayed || f.isRandom() { // another seed has other steps
+	if !f.delayed {
 		return
 	}
 	scenario := []*conformance.Scenario{f.shown.scenario}

@@ -27,6 +27,32 @@ const quietEvents = 30_000
 // record repeats the run of each finding with tracing, and keeps its log, trace and timeline
 // page. Tracing only these runs keeps the others cheap.
 func (r *runner) record(ctx context.Context, findings []*Finding, keeper *passes.Keeper) {
+	r.replay(ctx, findings, keeper)
+	for _, f := range findings {
+		switch {
+		case f.Trace == "" || ctx.Err() != nil || r.budget.spent():
+		case r.quiet:
+			_, _, _ = f.readLines(quietEvents) // the finding stands without them
+		default:
+			r.addPage(f, strings.TrimSuffix(f.Trace, trace.Extension)+"-"+f.ID)
+		}
+	}
+	for _, f := range findings {
+		r.noteDelays(ctx, f)
+	}
+}
+
+// addPage writes the timeline of a finding to a path that has no extension yet.
+func (r *runner) addPage(f *Finding, path string) {
+	if err := f.writePage(path+".html", r.binary.Label); err != nil {
+		fmt.Fprintf(os.Stderr, "labrun: the page of %s was not written: %v\n", f.Scenario, err)
+		return
+	}
+	f.Page = path + ".html"
+}
+
+// replay repeats the run of each finding with tracing, and gives it the log and the trace if it shows the fault again.
+func (r *runner) replay(ctx context.Context, findings []*Finding, keeper *passes.Keeper) {
 	b, seeds := &batch{runner: r, keeper: keeper}, map[string][]uint64{}
 	r.done, r.total, r.unit = 0, 0, "replays of findings"
 	for _, f := range findings {
@@ -51,22 +77,6 @@ func (r *runner) record(ctx context.Context, findings []*Finding, keeper *passes
 			f.cause = first.Invariant // some rules need the recorded lines
 			f.Details = append(slices.Clip(f.Details), "Before that: "+first.Facts.Brief)
 		}
-		if f.Trace == "" {
-			continue
-		}
-		if r.quiet {
-			_, _, _ = f.readLines(quietEvents) // the finding stands without them
-			continue
-		}
-		page := strings.TrimSuffix(f.Trace, trace.Extension) + "-" + f.ID + ".html"
-		if err := f.writePage(page, r.binary.Label); err != nil {
-			fmt.Fprintf(os.Stderr, "labrun: the page of %s was not written: %v\n", f.Scenario, err)
-		} else {
-			f.Page = page
-		}
-	}
-	for _, f := range findings {
-		r.noteDelays(ctx, f)
 	}
 }
 

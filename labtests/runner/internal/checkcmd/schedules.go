@@ -3,10 +3,18 @@ package checkcmd
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 
 	"pontoon.dev/go-shim/lab/conformance"
+	"pontoon.dev/go-shim/trace"
+
+	"pontoon.dev/labrun/internal/passes"
 )
 
 const (
@@ -22,9 +30,9 @@ func isScripted(s *conformance.Scenario) bool { return !isRandom(s) }
 
 func (f *Finding) isRandom() bool { return f.shown != nil && isRandom(f.shown.scenario) }
 
-// runSchedules runs the random schedules with one seed after the other. Once the check has a finding, it ends when
+// runSchedules runs the random schedules with one seed after the other. Once the check has failed, it ends when
 // their share of the CPU time is used.
-func (c *checker) runSchedules(ctx context.Context, schedules []*conformance.Scenario, hasFinding bool) (results []*result) {
+func (c *checker) runSchedules(ctx context.Context, schedules []*conformance.Scenario, hasFailed bool) (results []*result) {
 	c.done, c.total, c.unit = 0, len(schedules)*c.count, "random schedules"
 	defer c.screen.Erase()
 	var running sync.WaitGroup
@@ -32,7 +40,7 @@ func (c *checker) runSchedules(ctx context.Context, schedules []*conformance.Sce
 	isOver := func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		return ctx.Err() != nil || (hasFinding && c.share.isUsed(searchShare))
+		return ctx.Err() != nil || (hasFailed && c.share.isUsed(searchShare))
 	}
 	for i := 0; i < c.count && !isOver(); i++ {
 		for series := range slices.Chunk(schedules, c.seriesLength()) {
@@ -44,7 +52,7 @@ func (c *checker) runSchedules(ctx context.Context, schedules []*conformance.Sce
 					series = series[max(len(begun), 1):] // the last may have ended the process
 					c.mu.Lock()
 					results = append(results, begun...)
-					hasFinding = hasFinding || slices.ContainsFunc(begun, func(r *result) bool { return r.firstFault() != nil })
+					hasFailed = hasFailed || slices.ContainsFunc(begun, func(r *result) bool { return r.firstFault() != nil })
 					c.mu.Unlock()
 				}
 			})
@@ -161,17 +169,42 @@ func (c *checker) addSchedules(ctx context.Context, report *Report, results []*r
 			if shorter := c.shrink(ctx, f); shorter != nil && c.examine(ctx, shorter) && isNew(shorter) {
 				f = shorter
 			}
+			c.keepFiles(f)
 			report.addFinding(f)
 		}
 	}
 }
 
-// examine records a finding, and reports whether it counts. It does not if its fault shows only in a series, where
-// the Raft's package-level variables carry over from other schedules.
+// examine records a finding in the temporary directory, and reports whether it counts. It does not if its fault shows
+// only in a series, where the Raft's package-level variables carry over from other schedules.
 func (c *checker) examine(ctx context.Context, f *Finding) bool {
 	if c.binary.Seeded {
 		f.Replay = c.options.replayCommand(f.shown)
 	}
-	c.record(ctx, []*Finding{f}, c.keeper)
+	c.examined++
+	dir := filepath.Join(c.binary.Work, "examined", strconv.Itoa(c.examined))
+	c.replay(ctx, []*Finding{f}, &passes.Keeper{Dir: dir, Warn: c.keeper.Warn})
+	if f.Trace != "" {
+		_, _, _ = f.readLines(mostEvents) // the finding stands without them
+	}
 	return f.isRepeatable || !c.binary.Seeded || ctx.Err() != nil
+}
+
+// keepFiles copies the files of an examined finding to where the user finds them, and writes its page.
+func (c *checker) keepFiles(f *Finding) {
+	for _, file := range []*string{&f.Log, &f.Trace} {
+		data, err := os.ReadFile(*file)
+		if err != nil {
+			*file = "" // a run that passes has no log
+			continue
+		}
+		*file = c.keeper.Path(fmt.Sprintf("%s-seed-%d-%s%s", f.Scenario, f.Seed, f.ID, filepath.Ext(*file)))
+		if err := os.WriteFile(*file, data, 0o666); *file != "" && err != nil {
+			c.keeper.Warn(fmt.Sprintf("a file of %s was not kept: %v", f.Scenario, err))
+			*file = ""
+		}
+	}
+	if f.Trace != "" {
+		c.addPage(f, strings.TrimSuffix(f.Trace, trace.Extension))
+	}
 }
