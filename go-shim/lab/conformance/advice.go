@@ -183,7 +183,8 @@ func heartbeatSize(c *rig.Cluster) {
 	c.Test("All servers apply %d more commands, and the cluster is idle again.", commands)
 	commit(c, leader, commands, c.Servers...)
 	after := idleSize()
-	c.Expect(after < before+3*commands, "An idle heartbeat of %v grew from %d to %d bytes with %d more commands.", leader, before, after, commands)
+	c.Expect(after < before+3*commands, "An idle heartbeat of %v grew from %d to %d bytes with %d more commands.",
+		leader, before, after, commands)
 }
 
 func longConflict(c *rig.Cluster) {

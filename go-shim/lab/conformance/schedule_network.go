@@ -190,7 +190,8 @@ func (s *schedule) reorder() bool {
 		return false
 	}
 	leader, commands := leaders[0], 2+s.rng.IntN(6)
-	c.Test("%v is given %d commands, one after the other. Its requests and their replies are reordered, and some are lost.", leader, commands)
+	c.Test("%v is given %d commands, one after the other. Its requests and their replies are reordered, and some are lost.",
+		leader, commands)
 	s.link(leaders[:1], c.Servers, rig.Hold, rig.Hold)
 	for ; commands > 0 && leader.Up(); commands-- {
 		s.commands = append(s.commands, c.GoStart(leader))

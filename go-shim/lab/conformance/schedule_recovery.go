@@ -11,7 +11,8 @@ import (
 // needs an election or a further command to catch up is advice, because the paper allows both.
 
 var needsNoElection = &rig.Rule{ID: "needs-no-election", Source: "§5.2, §5.3", Guide: "backing-up", Advice: true,
-	Text: "A leader keeps sending to a follower that is behind. Otherwise that follower times out, and catches up only under the next leader."}
+	Text: "A leader keeps sending to a follower that is behind. " +
+		"Otherwise that follower times out, and catches up only under the next leader."}
 
 // recoveryLimit is the time in which the servers get new commands. The lab's tests allow 10 s, with retries.
 const recoveryLimit = 15 * time.Second
@@ -65,7 +66,8 @@ func (s *schedule) expectRecovery(servers []*rig.Server) {
 			return
 		}
 	}
-	c.ExpectProgress(false, "%s did not all apply a new command within %v without faults.", names(servers...), time.Since(begin).Round(time.Second))
+	c.ExpectProgress(false, "%s did not all apply a new command within %v without faults.",
+		names(servers...), time.Since(begin).Round(time.Second))
 }
 
 // backUpTime is enough for a leader that backs up by one entry with each heartbeat.

@@ -160,7 +160,8 @@ func higherTermVoteReply(c *rig.Cluster) {
 	c.Link(s, peer, rig.Pass, rig.Pass)
 	c.Boot(s)
 	isHandled := func(r *rig.Request) bool { return r.Handled }
-	c.Require(c.Within(timerLimit, func() bool { return slices.ContainsFunc(c.Requests(s, peer), isHandled) }), "no server started an election")
+	wasHandled := c.Within(timerLimit, func() bool { return slices.ContainsFunc(c.Requests(s, peer), isHandled) })
+	c.Require(wasHandled, "no server started an election")
 	adopted := c.Within(heartbeat, func() bool { return s.Term >= term })
 	c.Expect(adopted, "%v stayed in term %d after a reply to its vote request from a server in term %d.", s, s.Term, term)
 }

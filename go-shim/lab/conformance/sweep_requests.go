@@ -77,7 +77,8 @@ func (kind rpcKind) atNonLeaders(c *rig.Cluster) {
 		kind.expectHandled(c, r, position.role)
 		if position.role == asCandidate && before == olderVote.Term && r == older {
 			granted, _ := c.Deliver(olderVote).Granted()
-			c.Advise(keepsOwnVote, !granted, "%v had voted for itself in term %d. After a %s of that term, it also voted for %v.", s, before, kind, first)
+			c.Advise(keepsOwnVote, !granted, "%v had voted for itself in term %d. After a %s of that term, it also voted for %v.",
+				s, before, kind, first)
 		}
 		if r.Term <= before {
 			kind.checkTimer(c, r)

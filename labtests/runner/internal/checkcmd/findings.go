@@ -109,7 +109,8 @@ func collect(tree *labtree.Tree, results []*result) []*Finding {
 			}
 			f := byKey[k]
 			for _, earlier := range all {
-				if r.scenario.Extends(earlier.shown.scenario) && o.invariant != nil && earlier.Violated != nil && earlier.Violated.ID == o.invariant.ID && o.site == "" {
+				sameInvariant := o.invariant != nil && earlier.Violated != nil && earlier.Violated.ID == o.invariant.ID
+				if r.scenario.Extends(earlier.shown.scenario) && sameInvariant && o.site == "" {
 					f = earlier
 				}
 			}

@@ -16,7 +16,8 @@ func TestRareViolationInSetUpHidesNoRule(t *testing.T) {
 		for i, s := range conformance.Scenarios {
 			r := &result{scenario: s}
 			if i < setUps || s.Name == "voter-restarts" {
-				r.observations = []observation{{Record: rig.Record{Facts: &rig.Facts{}}, invariant: invariant("election-safety"), inSetUp: i < setUps}}
+				record := rig.Record{Facts: &rig.Facts{}}
+				r.observations = []observation{{Record: record, invariant: invariant("election-safety"), inSetUp: i < setUps}}
 			}
 			results = append(results, r)
 		}

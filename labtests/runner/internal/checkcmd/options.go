@@ -55,7 +55,8 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.Impl, "impl", "", "the Raft to check, as in labrun test (default own; pontoon in the bundled lab)")
 	flags.StringVar(&o.Root, "root", "", "Pontoon checkout, as in labrun test")
 	flags.StringVar(&o.CargoFeature, "cargo-feature", "", "build Pontoon's library with this Cargo feature, in a separate directory")
-	run := flags.String("run", "", "run only scenarios and random schedules whose name or rule matches this regular expression, and print their findings in full")
+	run := flags.String("run", "",
+		"run only scenarios and random schedules whose name or rule matches this regular expression, and print their findings in full")
 	flags.Uint64Var(&o.seed, "seed", 1, "the first seed; further runs use the next ones")
 	flags.IntVar(&o.count, "count", defaultCount, "run each scenario and random schedule with this many seeds")
 	flags.StringVar(&o.steps, "steps", "", "take only these steps of one random schedule, such as 3,7,12, with one seed")

@@ -107,7 +107,8 @@ func (report *Report) printVerdict(w io.Writer) {
 		fmt.Fprintf(w, "%s\tnothing was checked\n", verdict)
 		return
 	}
-	found := fmt.Sprintf("%s\t%s: %s, %d advice", verdict, strings.Join(parts, " "), plural(len(report.Findings), "finding"), len(report.Advice))
+	found := fmt.Sprintf("%s\t%s: %s, %d advice", verdict, strings.Join(parts, " "),
+		plural(len(report.Findings), "finding"), len(report.Advice))
 	if len(report.Scenarios) == 0 {
 		fmt.Fprintf(w, "%s (%.1fs)\n", found, report.Wall)
 		return

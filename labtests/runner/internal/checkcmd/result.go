@@ -164,7 +164,8 @@ func (r *result) observeCrash() {
 	default:
 		text = "The process exited. Its last output was: " + ending.Text
 	}
-	o := r.observe(rig.Record{Kind: rig.Violated, At: afterAll, Invariant: rig.NoCrash.ID, Text: text, Facts: &rig.Facts{Brief: phrase.Sentence(text)}})
+	facts := &rig.Facts{Brief: phrase.Sentence(text)}
+	o := r.observe(rig.Record{Kind: rig.Violated, At: afterAll, Invariant: rig.NoCrash.ID, Text: text, Facts: facts})
 	o.invariant = rig.NoCrash
 	if ending.Crash != nil {
 		o.Facts.Brief = phrase.Sentence(ending.Crash.Reason)

@@ -24,8 +24,9 @@ var rulesByTopic = map[source.Topic]string{
 		"leader-append-only install-tail install-forward",
 	source.OfSave: "persists-term persists-log saves-snapshot saves-installed saves-atomically restarts-from-snapshot " +
 		"compacts-all-applied durable-log durable-answer",
-	source.OfRequest:  "random-timeouts few-requests stops-after-kill copies-arguments valid-rpc",
-	source.OfHandler:  "steps-down compares-terms timer-resets older-term higher-term candidate-follows consistency-check ack-kept ack-verified",
+	source.OfRequest: "random-timeouts few-requests stops-after-kill copies-arguments valid-rpc",
+	source.OfHandler: "steps-down compares-terms timer-resets older-term higher-term candidate-follows " +
+		"consistency-check ack-kept ack-verified",
 	source.OfReply:    "steps-down-on-reply",
 	source.OfStart:    "start-results start-index start-term applies-commands continues-after-snapshot rechecks-after-lock",
 	source.OfDelivery: "apply-in-order apply-once apply-repeats snapshot-advances snapshot-data",

@@ -194,7 +194,8 @@ func (d *dump) at() string {
 		return ""
 	}
 	frames := d.goroutines[0].frames
-	if i := slices.IndexFunc(frames, func(f Frame) bool { return strings.HasPrefix(f.Function, "(*Raft).") }); i > 0 && !strings.HasPrefix(d.title, "panic: runtime error") {
+	isMethod := func(f Frame) bool { return strings.HasPrefix(f.Function, "(*Raft).") }
+	if i := slices.IndexFunc(frames, isMethod); i > 0 && !strings.HasPrefix(d.title, "panic: runtime error") {
 		frames = frames[i:]
 	}
 	return " at " + frames[0].Place
