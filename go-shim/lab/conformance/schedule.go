@@ -79,15 +79,25 @@ func runSchedule(c *rig.Cluster, part Part) {
 	for range episodes {
 		steps = append(steps, s.drawEpisode(part)...)
 	}
+	kept := keptSteps()
+	c.Require(kept == nil || slices.Max(kept) <= len(steps), fmt.Sprintf("with this seed, -steps can go only up to %d", len(steps)))
 	elected(c, c.Servers...)
-	kept := os.Getenv(StepsEnv)
 	for i, next := range steps {
 		c.NextRound()
-		if kept == "" || slices.Contains(strings.Split(kept, ","), strconv.Itoa(i+1)) {
+		if kept == nil || slices.Contains(kept, i+1) {
 			s.rng, s.victim = rand.New(rand.NewPCG(next.seed, 0)), next.victim
 			next.do(s)
 		}
 	}
+}
+
+// keptSteps returns the numbers in [StepsEnv].
+func keptSteps() (numbers []int) {
+	for _, word := range strings.FieldsFunc(os.Getenv(StepsEnv), func(r rune) bool { return r == ',' }) {
+		n, _ := strconv.Atoi(word) // labrun has checked the list, and a number that is too large stays large
+		numbers = append(numbers, n)
+	}
+	return numbers
 }
 
 // drawEpisode draws from a random subset of the actions, because some faults undo the effects of others.

@@ -184,7 +184,7 @@ func (s *schedule) snapshotOn(server *rig.Server, index int) {
 
 func (s *schedule) snapshotRegularly() bool {
 	every := oneOf(s, 1, 2, 3, 5)
-	s.c.Test("From now on, each service calls Snapshot when it applies a multiple of %d.", every)
+	s.c.Test("From now on, each service calls Snapshot at intervals of %d in the log.", every)
 	for _, server := range s.c.Servers {
 		server.SnapshotEvery = every
 	}

@@ -14,6 +14,9 @@ func (f *Finding) hasOffendingLine() bool { return f.place.Stack != "" && f.plac
 // Different callers make different bugs, because many share an accessor of the log. A line that was reached without
 // a caller matches any.
 func (f *Finding) isSameBug(other *Finding) bool {
+	if f.place.Undelivered && other.place.Undelivered {
+		return true
+	}
 	sameOffence := f.hasOffendingLine() && other.hasOffendingLine() && f.brokenRule() == other.brokenRule()
 	sameStall := f.Line != "" && f.isStuck() && other.isStuck()
 	a, b := f.place.Stack+" < ", other.place.Stack+" < "

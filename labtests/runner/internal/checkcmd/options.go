@@ -145,8 +145,7 @@ func (o *options) selectScenarios(tree *labtree.Tree) ([]*conformance.Scenario, 
 		return nil, fmt.Errorf("%q is not a part of the Raft lab of %d, which has %s: labrun check covers only Raft", o.part, tree.Year, strings.Join(names, ", "))
 	}
 	selected := slices.DeleteFunc(slices.Concat(conformance.Scenarios, conformance.Schedules), func(s *conformance.Scenario) bool {
-		return !slices.Contains(parts, s.Part) || !o.pattern.MatchString(s.Name) && !o.pattern.MatchString(s.Rule.ID) ||
-			s.NeedsKill() && tree.Processes()
+		return !slices.Contains(parts, s.Part) || !o.selects(s) || (s.NeedsKill() && tree.Processes())
 	})
 	switch {
 	case o.steps != "" && (len(selected) != 1 || !isRandom(selected[0])):
@@ -157,6 +156,11 @@ func (o *options) selectScenarios(tree *labtree.Tree) ([]*conformance.Scenario, 
 		return nil, fmt.Errorf("-run %s: every scenario checks this invariant, so leave out -run, or name the finding's scenario", o.pattern)
 	}
 	return nil, fmt.Errorf("no scenario or rule of %s matches -run %q: labrun check -v lists them", cmp.Or(o.part, "this lab"), o.pattern)
+}
+
+// selects reports whether -run matches the name of a random schedule, or the name or the rule of a scenario.
+func (o *options) selects(s *conformance.Scenario) bool {
+	return o.pattern.MatchString(s.Name) || (isScripted(s) && o.pattern.MatchString(s.Rule.ID))
 }
 
 // replayCommand returns the command that repeats a run from the same working directory.

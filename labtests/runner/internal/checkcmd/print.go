@@ -85,7 +85,7 @@ func (report *Report) printVerdict(w io.Writer) {
 		first := report.Unfinished[0]
 		wrap(w, "", fmt.Sprintf("%s did not finish, which may hide a finding. The first was %s with seed %d: %s.", plural(n, "run"), first.Scenario, first.Seed, first.Reason))
 	}
-	report.Schedules.print(w)
+	report.Schedules.print(w, slices.ContainsFunc(report.Findings, (*Finding).isRandom))
 	var parts []string
 	for _, p := range report.Parts {
 		switch p.Status {
@@ -124,13 +124,16 @@ func (report *Report) printVerdict(w io.Writer) {
 		left, report.extent(), report.Wall)
 }
 
-func (s ScheduleRecord) print(w io.Writer) {
+func (s ScheduleRecord) print(w io.Writer, haveFinding bool) {
 	if s.Runs == 0 {
 		return
 	}
 	text := fmt.Sprintf("Random schedules: %d of %s showed a fault", s.Failed, plural(s.Runs, "run"))
+	if s.Failed > 0 && !haveFinding {
+		text += ", but no new bug"
+	}
 	if s.NotReached > 0 {
-		text += fmt.Sprintf(", and %d did not get through their steps", s.NotReached)
+		text += fmt.Sprintf(". %d ended early (%s)", s.NotReached, s.Reason)
 	}
 	if n := len(s.Unfinished); n > 0 {
 		first := s.Unfinished[0]

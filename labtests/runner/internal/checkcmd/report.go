@@ -1,6 +1,7 @@
 package checkcmd
 
 import (
+	"cmp"
 	"encoding/json"
 	"io"
 	"runtime"
@@ -44,9 +45,10 @@ type Report struct {
 
 // ScheduleRecord sums up the runs of the random schedules.
 type ScheduleRecord struct {
-	Runs       int `json:"runs"`
-	Failed     int `json:"failed"`
-	NotReached int `json:"not_reached"` // they did not get through their steps, for example because no leader was elected
+	Runs       int    `json:"runs"`
+	Failed     int    `json:"failed"`
+	NotReached int    `json:"not_reached"`
+	Reason     string `json:"reason,omitempty"` // why the first of them ended early
 	// Unfinished do not fail the check, because a schedule takes longer than a scenario.
 	Unfinished []UnfinishedRun `json:"unfinished,omitempty"`
 
@@ -129,6 +131,7 @@ func (report *Report) countSchedules(results []*result) {
 			record.Unfinished = append(record.Unfinished, UnfinishedRun{r.scenario.Name, r.seed, r.unfinished})
 		case !r.passed:
 			record.NotReached++
+			record.Reason = cmp.Or(record.Reason, r.whyUnreached())
 		}
 		if r.passed || r.tested() {
 			record.parts = append(record.parts, r.scenario.Part)

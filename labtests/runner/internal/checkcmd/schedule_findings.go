@@ -95,11 +95,13 @@ func (c *checker) addSchedules(ctx context.Context, report *Report, results []*r
 			if !isNew(f) || !c.examine(ctx, f) || !isNew(f) {
 				continue
 			}
-			if shorter := c.shrink(ctx, f); shorter != nil && c.examine(ctx, shorter) && isNew(shorter) {
+			if shorter := c.shrink(ctx, f); shorter != nil && c.examine(ctx, shorter) {
 				f = shorter
 			}
-			c.keepFiles(f)
-			report.addFinding(f)
+			if isNew(f) { // without its other steps, it may be plainly a known bug
+				c.keepFiles(f)
+				report.addFinding(f)
+			}
 		}
 	}
 }

@@ -136,6 +136,22 @@ func TestStepsNeedOneSchedule(t *testing.T) {
 	}
 }
 
+func TestStepThatDoesNotExistFailsTheCheck(t *testing.T) {
+	report, err := buggyRaft(t).check(t, "BUG=", "-run", "schedule-01", "-steps", "1,999")
+	if err != nil || report.Passed || !strings.Contains(printed(report), "-steps can go only up to") {
+		t.Error(printed(report), err)
+	}
+}
+
+func TestPatternsSelectSchedulesOnlyByName(t *testing.T) {
+	for pattern, want := range map[string]bool{"random": false, "[^0-9]$": false, "schedule": true, ".": true} {
+		selected, err := (&options{pattern: regexp.MustCompile(pattern)}).selectScenarios(&labtree.Tree{Year: 2024})
+		if err != nil || slices.ContainsFunc(selected, isRandom) != want {
+			t.Errorf("-run %s: want random schedules: %v (%v)", pattern, want, err)
+		}
+	}
+}
+
 func TestListsOfRulesNameOnlyExistingRules(t *testing.T) {
 	var known []string
 	violations, _ := explain.Rules()
@@ -152,7 +168,7 @@ func TestListsOfRulesNameOnlyExistingRules(t *testing.T) {
 	for _, rules := range rulesByTopic {
 		withTopic = append(withTopic, strings.Fields(rules)...)
 	}
-	for _, id := range slices.Concat(withTopic, safetyRules, replacedRules) {
+	for _, id := range slices.Concat(withTopic, safetyRules, replacedRules, timedRules) {
 		if !slices.Contains(known, id) {
 			t.Errorf("there is no rule %s", id)
 		}

@@ -90,13 +90,13 @@ func TestSummaryNamesTheLine(t *testing.T) {
 		{"always-truncates", "^outdated-append$", `At append.go:\d+ AppendEntries, S\d sets len\(log\) from \d to`},
 		// A stall names the first stage that did not complete.
 		{"term-or-index-lower", "candidate-newer-log", `None of them leads. At election.go:\d+ RequestVote, S\d rejects .* lastLogIndex 2`},
-		{"never-backs-up", "short-follower", `AppendEntries, S\d rejects an AppendEntries .* which has nextIndex\[\d\] = 7`},
+		{"never-backs-up", "short-follower", `AppendEntries, S\d rejects an AppendEntries .* which ends up with nextIndex\[\d\] = 7`},
 		{"needs-all-copies", "two-of-three-copies", `sets matchIndex\[\d\] from 1 to 2, but keeps commitIndex = 1`},
 		{"applies-nothing", "three-commands$", `sets lastApplied from 0 to 1, but delivers nothing after index 0`},
 		{"heartbeat-after-unlock", "deposed-before-lock", `append.go:\d+ .* sends the request`},
-		{"wrong-snapshot-index", "install-prefix|from-restarted", `1 more at these lines.* raft.go:\d+ applier.* sends it on applyCh`},
+		{"wrong-snapshot-index", "install-prefix|from-restarted", `1 duplicate left out.* raft.go:\d+ applier.* sends it on applyCh`},
 		// Two bugs can show at the same line, so the second is no duplicate.
-		{"install-drops-data+snapshot-not-read", "install-from-", `\(1 more at these lines: see -v\)`},
+		{"install-drops-data+snapshot-not-read", "install-from-", `\(1 duplicate left out\)`},
 	} {
 		report, err := raft.check(t, "BUG="+c.bug, "-run", c.scenarios, "-count", "2")
 		if err != nil {

@@ -20,6 +20,8 @@ import (
 var (
 	// replacedRules are left out, because the invariants check the same with the rules of each year's lab.
 	replacedRules = []string{"apply-order", "election-safety", "state-machine-safety", "start-index", "snapshot-index", "no-noop"}
+	// timedRules are left out too, because they expect a server to act sooner than a held goroutine can.
+	timedRules = []string{"higher-term"}
 	// safetyRules give findings, because breaking them can lose a committed entry. A Raft can break any other
 	// rule and still be safe, so those give advice.
 	safetyRules = []string{
@@ -56,7 +58,7 @@ func applyTraceRules(dir string, results []*result) {
 	for _, found := range explain.Violations(recorded) {
 		start := testStart(recorded, found.At)
 		i := slices.IndexFunc(results, func(r *result) bool { return r.scenario.Name == start.Text })
-		if i >= 0 && !slices.Contains(replacedRules, found.Rule.ID) {
+		if i >= 0 && !slices.Contains(replacedRules, found.Rule.ID) && !slices.Contains(timedRules, found.Rule.ID) {
 			event := &recorded.Events[found.At]
 			results[i].addViolation(found, event.At-start.At, decode.Owner(event))
 		}

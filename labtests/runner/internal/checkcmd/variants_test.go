@@ -12,7 +12,7 @@ var variantSeeds = flag.String("variant-seeds", "1", "the number of seeds for ea
 func TestCorrectVariantsGetNoFindingOrAdvice(t *testing.T) {
 	raft := buggyRaft(t)
 	for _, variant := range []string{
-		"check-quorum", "pre-vote", "short-timeouts", "first-entry-has-term", "snapshot-after-rejection",
+		"check-quorum", "pre-vote", "short-timeouts", "first-entry-has-term", "snapshot-after-rejection", "learns-commit",
 		"check-quorum+short-timeouts", "check-quorum+pre-vote+short-timeouts+first-entry-has-term",
 	} {
 		t.Run(variant, func(t *testing.T) {

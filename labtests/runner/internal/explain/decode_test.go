@@ -91,6 +91,16 @@ func TestRequestFieldsAreInferredFromValues(t *testing.T) {
 	}
 }
 
+func TestViolationsRestOnNoGuess(t *testing.T) {
+	text := func(e *trace.Event, m *trace.Message) string {
+		return fmt.Sprintf("A:%d B:%d C:%d D:%d E:%d", m.Term, e.Server, m.Index, m.LogTerm, m.Commit)
+	}
+	named, guessed := Violations(parse(t, commitsEarly)), Violations(unnamed(parse(t, commitsEarly), text))
+	if len(named) == 0 || len(guessed) > 0 {
+		t.Errorf("%d violations with known names, and %d with guessed ones", len(named), len(guessed))
+	}
+}
+
 func TestImplausibleFieldsAreNotGuessed(t *testing.T) {
 	nextIndex := func(_ *trace.Event, m *trace.Message) string {
 		return fmt.Sprintf("A:%d B:%d C:%d D:%d", m.Term, m.Index+1, m.LogTerm, m.Commit)

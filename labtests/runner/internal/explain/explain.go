@@ -112,12 +112,16 @@ func checkGroup(r model.Run, path *service.Path) []Finding {
 }
 
 // Violations returns the first violation of each rule in each test of one group of servers, earliest first. Unlike
-// [Of], it does not relate them to a failure, and adds no observations and no lines. For a Raft that adds entries of
-// its own it checks only terms and votes, because its messages may have two kinds of indexes.
+// [Of], it does not relate them to a failure, and adds no observations and no lines. Since no failure backs them, it
+// trusts only fields that it knows by name. For a Raft that adds entries of its own it checks only terms and votes,
+// because its messages may have two kinds of indexes.
 func Violations(t *trace.Trace) (all []Finding) {
 	for _, run := range model.Runs(t) {
+		if run.Decoded.Guessed {
+			continue
+		}
 		c, _, found := checkRules(run)
-		if sendsOwnEntries(c) {
+		if sendsOwnEntries(c) || c.HasNoOps() {
 			found = slices.DeleteFunc(found, func(f Finding) bool { return !f.Rule.Is(rules.TermsOnly...) })
 		}
 		all = append(all, withContext(c, found)...)
@@ -128,7 +132,7 @@ func Violations(t *trace.Trace) (all []Finding) {
 // sendsOwnEntries reports whether a leader sends entries before any call of Start.
 func sendsOwnEntries(c *model.Cluster) bool {
 	for e := range c.Steps {
-		if e.Enters("Start") {
+		if e.Enters("Start") || e.Kind == trace.Propose {
 			return false
 		}
 		if e.SendsAppend() && e.Message.Entries > 0 {

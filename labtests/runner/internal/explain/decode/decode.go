@@ -16,9 +16,9 @@ func Messages(events []trace.Event) *Decoded {
 	d := &Decoded{Events: events}
 	d.pair()
 	d.dropSecondVoteRPC()
-	d.inferRequests()
+	d.guess(d.inferRequests)
 	d.dropPlaceholders()
-	d.inferReplies()
+	d.guess(d.inferReplies)
 	d.fillReplyTerms()
 	return d
 }
@@ -26,10 +26,21 @@ func Messages(events []trace.Event) *Decoded {
 // Decoded is a copy-on-write view of a test's events.
 type Decoded struct {
 	Events []trace.Event
+	// Guessed is true if the meaning of some field was inferred from its values, because its name was not recognised.
+	Guessed bool
+
+	edits  int
 	copied bool
 	rpcs   []*rpc // Raft's calls, in the order in which they were sent
 	// termless is true if a request of an older term got a reply without a term.
 	termless bool
+}
+
+// guess runs a step that may infer the meaning of fields, and notes whether it did.
+func (d *Decoded) guess(infer func()) {
+	before := d.edits
+	infer()
+	d.Guessed = d.Guessed || d.edits > before
 }
 
 // rpc holds the positions of a call's events; -1 marks one that was not recorded.
@@ -58,6 +69,7 @@ func (d *Decoded) edit(at int) *trace.Message {
 	if !d.copied {
 		d.Events, d.copied = slices.Clone(d.Events), true
 	}
+	d.edits++
 	m := *d.Events[at].Message
 	d.Events[at].Message = &m
 	return &m

@@ -20,10 +20,24 @@ func announcedCommit(c *model.Cluster, e model.Step) (*model.Leadership, uint64)
 		return nil, 0
 	}
 	r := c.Leaders[e.Message.Term]
-	if r == nil || r.Leader != e.Server || e.Message.Commit <= max(r.Floor, c.Server(e.Server).CommitReceived) {
+	if r == nil || r.Leader != e.Server {
+		return nil, 0
+	}
+	if e.Message.Commit <= max(r.Floor, c.Server(e.Server).CommitReceived, committedElsewhere(c, e.Server)) {
 		return nil, 0
 	}
 	return r, e.Message.Commit
+}
+
+// committedElsewhere returns the highest index that another server knows to be committed. A leader has all those
+// entries, so it may adopt that index from a reply.
+func committedElsewhere(c *model.Cluster, leader int) (index uint64) {
+	for id := range c.Size {
+		if other := c.Server(id); id != leader {
+			index = max(index, other.CommitReceived, other.Delivered)
+		}
+	}
+	return index
 }
 
 // announcing returns the leader that applies an entry at e, if its next request announces the commit.

@@ -17,6 +17,8 @@ type Place struct {
 	// Subject names the server that ran the line, if the line is only the last one about the fault's [Topic].
 	// It is "" if the line is the fault itself.
 	Subject string
+	// Undelivered is true if the fault is that committed entries stay off applyCh, whichever line committed them.
+	Undelivered bool
 }
 
 // String returns a sentence about the place.

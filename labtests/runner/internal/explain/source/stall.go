@@ -49,7 +49,9 @@ func (s *selection) applierPlace(at int, stall Stall) Place {
 	if applied := s.value(stall.Behind, trace.StateApplied, at); applied.AtLeast(uint64(stall.Applied) + 1) {
 		last = applied
 	}
-	return s.placeAt(last.Pos).and(fmt.Sprintf(", but delivers nothing after index %d on applyCh", stall.Applied))
+	place := s.placeAt(last.Pos).and(fmt.Sprintf(", but delivers nothing after index %d on applyCh", stall.Applied))
+	place.Undelivered = true
+	return place
 }
 
 // lastRequest returns the positions of a recent request between two servers and of its reply. It prefers the last one
@@ -109,7 +111,7 @@ func (s *selection) replicationPlace(at, leader, follower int) Place {
 	case next == nil:
 		return s.replyPlace(replied)
 	}
-	return s.replyPlace(replied).and(fmt.Sprintf(", which has %v", next))
+	return s.replyPlace(replied).and(fmt.Sprintf(", which ends up with %v", next))
 }
 
 // commitPlace is for a leader whose followers accept its requests.

@@ -107,7 +107,7 @@ func (s *selection) produces(kind trace.Kind) func(int) bool {
 
 func (s *selection) grantsVote(i int) bool {
 	l := &s.Lines[i]
-	return writes(trace.StateVote)(l) && l.Call != 0 && l.Value >= 0
+	return writes(trace.StateVote)(l) && l.Value >= 0 && l.Value != int64(l.Server)
 }
 
 // voteLine returns the line at which a server lost a vote, if it then granted another in the same term. Otherwise it
