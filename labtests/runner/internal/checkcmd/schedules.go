@@ -64,6 +64,7 @@ func (r *runner) runSome(ctx context.Context, schedules []*conformance.Scenario,
 	if ctx.Err() != nil {
 		begun = slices.DeleteFunc(begun, func(r *result) bool { return !r.hasEnded })
 	}
+	begun = withoutVictims(begun)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, run := range begun {
@@ -74,4 +75,17 @@ func (r *runner) runSome(ctx context.Context, schedules []*conformance.Scenario,
 	}
 	r.progress(len(begun), notes)
 	return begun
+}
+
+// withoutVictims ends a series before the first later run that is stuck. An earlier schedule may have ended while one of
+// its goroutines held a package-level lock, such as labgob's, so that run counts only at the start of a process.
+func withoutVictims(series []*result) []*result {
+	for i, r := range series {
+		fault := r.firstFault()
+		isStuck := r.unfinished != "" || (fault != nil && fault.Facts.Blocked != "")
+		if i > 0 && isStuck {
+			return series[:i]
+		}
+	}
+	return series
 }

@@ -99,6 +99,21 @@ func TestScriptedFindingsDoNotWaitForTheSchedules(t *testing.T) {
 	}
 }
 
+func TestStuckScheduleCountsOnlyAtTheStartOfAProcess(t *testing.T) {
+	s := conformance.Schedules[0]
+	deadlock := observation{Record: rig.Record{Facts: &rig.Facts{Blocked: "Make"}}, invariant: rig.CallsReturn}
+	passed, blocked := &result{scenario: s, passed: true}, &result{scenario: s, observations: []observation{deadlock}}
+	for want, series := range map[int][]*result{
+		1: {passed, blocked, passed},
+		2: {blocked, passed, {scenario: s, unfinished: "it hangs"}},
+		3: {blocked, passed, passed},
+	} {
+		if got := len(withoutVictims(series)); got != want {
+			t.Errorf("%d runs count, want %d", got, want)
+		}
+	}
+}
+
 func TestMinimizeKeepsOnlyTheNeededSteps(t *testing.T) {
 	for _, needed := range [][]int{{1}, {20}, {3, 4, 17}, {2, 9, 10, 11, 19}} {
 		var shortest []int

@@ -14,7 +14,7 @@ import (
 func (f *Finding) describeFault() source.Step {
 	step := source.Step{
 		To: math.MaxInt64, Servers: f.Servers, Index: f.Index, Topic: f.topic(), Stall: f.stall(),
-		Waited: f.facts.Waited || f.Blocked != "", Blocked: f.Blocked != "", Crashed: f.crashed(),
+		Waited: f.facts.Waited || f.Blocked != "", Blocked: f.Blocked != "", Method: f.Blocked, Crashed: f.crashed(),
 		Restarted: f.fault.Restarted || f.isRandom(), LeftTerm: f.facts.LeftTerm, Overtaker: uint64(f.facts.Overtaker),
 	}
 	if f.Violated != nil {

@@ -84,6 +84,7 @@ func TestSummaryNamesTheLine(t *testing.T) {
 		{"exits-in-install", "install-prefix", `bugs.go:\d+ quit < snapshot.go:\d+ InstallSnapshot ends the process`},
 		{"start-keeps-lock", "start-on-follower", `raft.go:\d+ Start returns without releasing the lock that it took at raft.go:\d+`},
 		{"sends-snapshot-with-lock", "outdated-snapshot-call", `snapshot.go:\d+ InstallSnapshot is blocked in a send on applyCh`},
+		{"snapshot-call-sends", "snapshot-while-applying", `snapshot.go:\d+ Snapshot is blocked in a send`},
 		{"panics-with-brackets", "install-prefix", `panic: no room in \[2, 5\]\. snapshot.go:\d+`},
 		{"restart-clears-vote", "voter-restarts", `had two leaders.* At raft.go:\d+ readPersist.func\d, S\d sets votedFor from \d to -1`},
 		{"commits-old-term", "figure-8", `At append.go:\d+ advanceCommit, S\d sets commitIndex from 1 to 2`},

@@ -64,7 +64,10 @@ func PlaceOf(t *trace.Trace, at int, step Step) Place {
 	if h := stuckHold(t, at, step); h != nil {
 		return h.place()
 	}
-	if at < 0 || step.Crashed || step.Blocked {
+	if step.Blocked {
+		return s.blockedCall(step)
+	}
+	if at < 0 || step.Crashed {
 		return Place{}
 	}
 	return s.topicPlace(at, step)
@@ -78,6 +81,17 @@ func stuckHold(t *trace.Trace, at int, step Step) *hold {
 		}
 	}
 	return nil
+}
+
+// blockedCall returns the line at which the call that did not return waits, if no lock explains that.
+func (s *selection) blockedCall(step Step) Place {
+	for _, l := range slices.Backward(s.Lines) {
+		inCall := l.Name == step.Method || strings.HasSuffix(l.Stack, " "+step.Method) // the reader of applyCh has no Name
+		if l.Kind == trace.LinePending && step.names(l.Server) && inCall {
+			return Place{Stack: l.Stack, Action: describeWait(l.Text)}
+		}
+	}
+	return Place{}
 }
 
 // blocksRaft reports whether GetState waits for a lock, so that it is the Raft's main one.
@@ -96,10 +110,12 @@ func (h *hold) place() Place {
 	case h.Name == "":
 		return Place{Stack: h.Stack, Action: "takes a lock that was not released"}
 	}
-	return Place{Stack: h.Name, Action: cmp.Or(blockedStates[h.Text], "is blocked ("+h.Text+")") + ", and holds " + taken}
+	return Place{Stack: h.Name, Action: describeWait(h.Text) + ", and holds " + taken}
 }
 
-// blockedStates describes the most common states of a lock's holder.
+func describeWait(state string) string { return cmp.Or(blockedStates[state], "is blocked ("+state+")") }
+
+// blockedStates describes the most common states of a goroutine that waits.
 var blockedStates = map[string]string{
 	trace.HolderDelivers: "is blocked in a send on applyCh",
 	trace.HolderInRPC:    "waits for an RPC",

@@ -31,9 +31,10 @@ type Step struct {
 	LeftTerm  bool          // the fault is that the first server left the term that the second one led
 	Overtaker uint64        // the index of the snapshot that overtook the offending command on applyCh, or 0
 
-	Topic Topic
-	Index int   // the log index that the fault is about, or 0
-	Stall Stall // if Topic is OfStall
+	Method string // whose call did not return, if Blocked is true
+	Topic  Topic
+	Index  int   // the log index that the fault is about, or 0
+	Stall  Stall // if Topic is OfStall
 }
 
 // OfStep describes what the servers did in the step under test of a scenario that failed at an event, and the
