@@ -114,6 +114,14 @@ func TestStuckScheduleCountsOnlyAtTheStartOfAProcess(t *testing.T) {
 	}
 }
 
+// The servers of the first schedule still send when it ends.
+func TestScheduleInheritsNoEventsInASeries(t *testing.T) {
+	results, _ := buggyRaft(t).with("BUG=pre-vote", 1).series(t.Context(), conformance.Schedules[14:16], 1)
+	if len(results) != 2 || !results[1].clean() {
+		t.Errorf("got %d results, of which the last saw %+v", len(results), results[len(results)-1].observations)
+	}
+}
+
 func TestMinimizeKeepsOnlyTheNeededSteps(t *testing.T) {
 	for _, needed := range [][]int{{1}, {20}, {3, 4, 17}, {2, 9, 10, 11, 19}} {
 		var shortest []int

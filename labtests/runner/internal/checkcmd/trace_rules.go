@@ -55,6 +55,9 @@ func applyTraceRules(dir string, results []*result) {
 	if err != nil {
 		return // the invariants have checked the runs
 	}
+	if len(results) > 1 { // a series has no lines, which refer to the positions of events
+		recorded.Events = withoutLeftovers(recorded.Events)
+	}
 	for _, found := range explain.Violations(recorded) {
 		start := testStart(recorded, found.At)
 		i := slices.IndexFunc(results, func(r *result) bool { return r.scenario.Name == start.Text })
@@ -63,6 +66,18 @@ func applyTraceRules(dir string, results []*result) {
 			results[i].addViolation(found, event.At-start.At, decode.Owner(event))
 		}
 	}
+}
+
+// withoutLeftovers removes what the servers of each test did after its end. The next test would seem to begin with it.
+func withoutLeftovers(events []trace.Event) (kept []trace.Event) {
+	inTest := false
+	for _, e := range events {
+		if inTest = inTest || e.Kind == trace.Run; inTest {
+			kept = append(kept, e)
+		}
+		inTest = inTest && e.Kind != trace.TestEnd
+	}
+	return kept
 }
 
 // testStart returns the event that began the test of the event at a position.
