@@ -135,10 +135,17 @@ func (c *Cluster) Crash(servers ...*Server) {
 		// A Raft that ignores Kill runs on, but reaches no other server and only a discarded persister.
 		if in.process != nil {
 			go in.process.Kill()
-		} else if killer, ok := in.raft.(interface{ Kill() }); ok {
+		}
+		_, isLibrary := in.raft.(library)
+		if killer, ok := in.raft.(interface{ Kill() }); ok && (in.process == nil || isLibrary) {
 			go killer.Kill()
 		}
 	}
+}
+
+// library is labrun's adapter for a Raft such as Pontoon's. Its goroutines do not stop with a simulated process.
+type library interface {
+	Step(args []byte, reply *[]byte)
 }
 
 // Wipe crashes a server and erases its persisted state. The server forgets its votes, so even a
