@@ -56,7 +56,7 @@ func applyTraceRules(dir string, results []*result) {
 		return // the invariants have checked the runs
 	}
 	if len(results) > 1 { // a series has no lines, which refer to the positions of events
-		recorded.Events = withoutLeftovers(recorded.Events)
+		recorded.Events = withoutPolling(withoutLeftovers(recorded.Events))
 	}
 	for _, found := range explain.Violations(recorded) {
 		start := testStart(recorded, found.At)
@@ -69,13 +69,40 @@ func applyTraceRules(dir string, results []*result) {
 }
 
 // withoutLeftovers removes what the servers of each test did after its end. The next test would seem to begin with it.
-func withoutLeftovers(events []trace.Event) (kept []trace.Event) {
-	inTest := false
+func withoutLeftovers(events []trace.Event) []trace.Event {
+	kept, inTest := events[:0], false
 	for _, e := range events {
 		if inTest = inTest || e.Kind == trace.Run; inTest {
 			kept = append(kept, e)
 		}
 		inTest = inTest && e.Kind != trace.TestEnd
+	}
+	return kept
+}
+
+// withoutPolling removes the calls of GetState that return what the previous one did. The rules then cost a third less.
+func withoutPolling(events []trace.Event) (kept []trace.Event) {
+	last, entered := map[int]trace.Event{}, map[int]int{} // by server; it has one call at a time
+	isRedundant := make([]bool, len(events))
+	for at, e := range events {
+		switch {
+		case e.Kind == trace.Make:
+			delete(last, e.Server)
+		case e.Kind == trace.Enter && e.Text == "GetState":
+			entered[e.Server] = at
+		case e.Kind == trace.State:
+			old, known := last[e.Server]
+			if begin := entered[e.Server]; known && begin > 0 && old.Term == e.Term && old.Flag == e.Flag {
+				isRedundant[begin], isRedundant[at] = true, true
+			}
+			last[e.Server] = e
+		}
+	}
+	kept = events[:0]
+	for at, e := range events {
+		if !isRedundant[at] {
+			kept = append(kept, e)
+		}
 	}
 	return kept
 }

@@ -119,7 +119,7 @@ func (rf *Raft) killed() bool {
 		rf.mu.Unlock()
 
 		for _, m := range batch {
-`, "TestSnapshotBasic2D", `that goroutine is at raft.go:\d+ applier \(chan send\).*waits for it, at snapshot.go:\d+ Snapshot`},
+`, "TestSnapshotBasic2D", `that goroutine is at raft.go:\d+ applier \(chan send on applyCh\).*waits for it, at snapshot.go:\d+ Snapshot`},
 	{"no-method", "	var reply RequestVoteReply\n", `	var reply RequestVoteReply
 	if planted("no-method") {
 		rf.peers[peer].Call("Raft.Vote", &args, &reply)
