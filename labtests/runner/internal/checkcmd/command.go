@@ -104,8 +104,12 @@ func (c *checker) check(ctx context.Context, selected []*conformance.Scenario) (
 // decide the verdict: if a run has exceeded it and nothing was found, they are repeated without it.
 func (c *checker) checkScenarios(ctx context.Context, selected []*conformance.Scenario) (*Report, error) {
 	report, err := c.checkOnce(ctx, selected)
-	if err != nil || !c.exceeded || c.cpu == c.options.Timeout || len(report.Findings) > 0 || ctx.Err() != nil {
+	if err != nil || ctx.Err() != nil {
 		return report, err
+	}
+	stoppedAtCPULimit := c.exceeded && c.cpu != c.options.Timeout
+	if !stoppedAtCPULimit || len(report.Findings) > 0 {
+		return report, nil
 	}
 	fmt.Fprintf(os.Stderr, "labrun: a run has used %v %s. Repeating the check without that limit.\n", c.cpu, protocol.Costly)
 	c.cpu, c.costly = 0, nil
