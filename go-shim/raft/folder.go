@@ -19,8 +19,8 @@ func (c *Config) files(fsm FSM, transport Transport, storage Storage, stored *St
 	if _, ok := transport.(Fetcher); !ok {
 		return nil, fmt.Errorf("%w: SnapshotDir is set, and the Transport does not implement Fetcher", ErrConfig)
 	}
-	snapshotBytes := c.settings().snapshotBytes
-	dir, err := snapdir.Open(c.SnapshotDir, max(sum(snapshotBytes, snapshotBytes), defaultSnapshotBytes))
+	settings := c.settings()
+	dir, err := snapdir.Open(c.SnapshotDir, settings.logReserveMax())
 	if err == snapdir.ErrLocked {
 		return nil, fmt.Errorf("%w: SnapshotDir: another node uses %s: give each node its own directory, even within one process", ErrConfig, c.SnapshotDir)
 	} else if err != nil {

@@ -23,6 +23,11 @@ func sum(sizes ...uint64) (total uint64) {
 // logBytesKept is the size up to which a leader keeps entries for a follower.
 func (s *settings) logBytesKept() uint64 { return 4 * min(s.snapshotBytes, math.MaxUint64/4) }
 
+// logReserveMax is the most free space that is reserved for the log.
+func (s *settings) logReserveMax() uint64 {
+	return max(sum(s.snapshotBytes, s.snapshotBytes), defaultSnapshotBytes)
+}
+
 // logLimit includes the size of the state, because the log grows while a snapshot is written. It has
 // room for what arrived during a Restore, or the server would fall behind and restore again.
 func (r *replica) logLimit() uint64 {

@@ -78,3 +78,10 @@ func (s *Store) Keep(group, index uint64) error {
 	status := C.pontoon_store_keep(s.handle, C.uint64_t(group), C.uint64_t(index), chars(text), size(text))
 	return text.errorOf(status)
 }
+
+// Shrink calls pontoon_store_shrink, which removes the files that only kept entries need.
+func (s *Store) Shrink(group uint64) error {
+	text := newErrorText()
+	status := C.pontoon_store_shrink(s.handle, C.uint64_t(group), chars(text), size(text))
+	return text.errorOf(status)
+}

@@ -1,0 +1,35 @@
+//! Returning space to a volume that is nearly full.
+
+use super::Store;
+use crate::error::Error;
+use crate::files::Folder;
+use crate::group::Group;
+
+impl<F: Folder> Store<F> {
+    /// Frees disk space now. The group gives up its [kept](Store::keep_from) entries in the files that its
+    /// state no longer needs, and the store removes the files that it would otherwise reuse. Call it when
+    /// the volume is nearly full, so that entries for a follower do not crowd out the log or a snapshot.
+    ///
+    /// # Errors
+    /// [`Error::Io`]. No saved state is lost, and the store stays usable unless an earlier write has failed.
+    pub fn shrink(&mut self, group: u64) -> Result<(), Error> {
+        self.check_alive()?;
+        let mut catalog = self.locator.edit_catalog();
+        catalog.groups.entry(group).and_modify(Group::drop_kept_in_old_segments);
+        drop(catalog);
+        let unneeded = self.unneeded_segments().min(self.segments.len().saturating_sub(1));
+        if self.is_read_only || (unneeded == 0 && self.free.is_empty()) {
+            return Ok(());
+        }
+        self.check_files()?; // a manifest that was moved away must still be valid when it returns
+        // After a failure either manifest may be durable. Both are valid, because every file is still there.
+        self.write_manifest(&self.segments[unneeded..])?;
+        self.free.extend(self.segments.drain(..unneeded));
+        self.share_segments();
+        for segment in self.free.drain(..) {
+            // A file that stays is removed when the store is opened again.
+            let _ = self.folder.remove(&segment.at.file_name());
+        }
+        Ok(())
+    }
+}
