@@ -10,7 +10,6 @@ import (
 	"errors"
 	"os"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -96,18 +95,6 @@ func (w *Waiter) Shortage() error {
 	return w.cause
 }
 
-// Holder is embedded in a storage, to receive its node's Waiter without an exported method. The storage
-// waits inside Save, so a type that wraps it still sees one call for each change.
-type Holder struct{ waiter atomic.Pointer[Waiter] }
-
-func (h *Holder) hold(w *Waiter) { h.waiter.Store(w) }
-
-// Give gives w to a storage that embeds a Holder, and does nothing with any other.
-func Give(storage any, w *Waiter) {
-	if holder, ok := storage.(interface{ hold(*Waiter) }); ok {
-		holder.hold(w)
-	}
-}
-
-// WaiterOf returns the Waiter that h was given, or nil.
-func WaiterOf(h *Holder) *Waiter { return h.waiter.Load() }
+// Give gives w to a storage that is or embeds a storage.Group, and does nothing with any other. The Group
+// waits inside Save, so a type that wraps it still sees one call for each change. Package storage sets it.
+var Give = func(storage any, w *Waiter) {}
