@@ -70,3 +70,14 @@ func TestKeptEntriesMakeRoomForASnapshot(t *testing.T) {
 		c.must(err)
 	})
 }
+
+func TestKeptEntriesMakeRoomBeforeTheNextPeriodicCheck(t *testing.T) {
+	runWithKeptEntries(t, func(c *bulk, leader uint64) {
+		dir := c.logDirs[leader]
+		c.Cleanup(volume.Mount(dir, simdisk.New(dir, 2*segmentBytes+1<<20)))
+		c.write(leader, 5, 1<<20)
+		if bytes := directoryBytes(dir); bytes >= 2*segmentBytes {
+			c.Errorf("the log still has %d bytes", bytes)
+		}
+	})
+}

@@ -80,8 +80,8 @@ func (s *Store) Keep(group, index uint64) error {
 }
 
 // Shrink calls pontoon_store_shrink, which removes the files that only kept entries need.
-func (s *Store) Shrink(group uint64) error {
+func (s *Store) Shrink() error {
 	text := newErrorText()
-	status := C.pontoon_store_shrink(s.handle, C.uint64_t(group), chars(text), size(text))
+	status := C.pontoon_store_shrink(s.handle, chars(text), size(text))
 	return text.errorOf(status)
 }

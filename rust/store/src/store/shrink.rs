@@ -3,20 +3,20 @@
 use super::Store;
 use crate::error::Error;
 use crate::files::Folder;
-use crate::group::Group;
 
 impl<F: Folder> Store<F> {
-    /// Frees disk space now. The group gives up its [kept](Store::keep_from) entries in the files that its
+    /// Frees disk space now. Each group gives up its [kept](Store::keep_from) entries in the files that its
     /// state no longer needs, and the store removes the files that it would otherwise reuse. Call it when
     /// the volume is nearly full, so that entries for a follower do not crowd out the log or a snapshot.
+    /// It scans the index of every group, so pause between calls.
     ///
     /// # Errors
     /// [`Error::Io`]. No saved state is lost, and the store stays usable unless an earlier write has failed.
-    pub fn shrink(&mut self, group: u64) -> Result<(), Error> {
+    pub fn shrink(&mut self) -> Result<(), Error> {
         self.check_alive()?;
-        let mut catalog = self.locator.edit_catalog();
-        catalog.groups.entry(group).and_modify(Group::drop_kept_in_old_segments);
-        drop(catalog);
+        for group in self.locator.edit_catalog().groups.values_mut() {
+            group.drop_kept_in_old_segments();
+        }
         let unneeded = self.unneeded_segments().min(self.segments.len().saturating_sub(1));
         if self.is_read_only || (unneeded == 0 && self.free.is_empty()) {
             return Ok(());

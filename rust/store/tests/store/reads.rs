@@ -54,7 +54,7 @@ fn reads_and_outlines_agree_with_the_saved_changes() {
             store.save(&mut batch).unwrap();
             model.apply(group, &persist, commit_index);
             if seed % 2 == 1 && store.last_record().is_multiple_of(7) {
-                store.shrink(group).unwrap();
+                store.shrink().unwrap();
             }
             if rng.random_range(0..50) == 0 {
                 store = open(&disk).unwrap();
@@ -124,7 +124,7 @@ fn shrink_removes_the_files_that_only_kept_entries_need() {
     let disk = Disk::default();
     let (mut store, model) = with_kept_entries(&disk);
     let files = disk.content().len();
-    store.shrink(1).unwrap();
+    store.shrink().unwrap();
     assert!(disk.content().len() < files / 2, "{files} files before");
     assert!(store.locate(1, 3..=3, 0).unwrap().is_none());
     assert_eq!(
@@ -148,7 +148,7 @@ fn shrink_loses_nothing_if_it_fails_or_the_power_is_cut() {
             let disk = Disk::default();
             let (mut store, mut model) = with_kept_entries(&disk);
             disk.stop_after(operations);
-            failures += u32::from(store.shrink(1).is_err());
+            failures += u32::from(store.shrink().is_err());
             if continues {
                 disk.set_full(false);
                 append_with_snapshots(&mut store, &mut model, 96..=125);
