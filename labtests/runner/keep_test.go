@@ -75,6 +75,9 @@ func TestKeepAServiceThatNeedsItsOwnRSM(t *testing.T) {
 func TestKeepAServiceThatNeedsItsOwnRaft(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, 2020, func(dir string) error {
+		if err := fixture.AddStudentKV(root(t), 2020, dir); err != nil {
+			return err
+		}
 		return os.WriteFile(filepath.Join(dir, "src", "kvraft", "more.go"), []byte("package kvraft\n\nimport \"../raft\"\n\nvar _ = (&raft.Raft{}).TakeSnapshot\n"), 0o666)
 	})
 	code, _, words := l.run(nil, "-part", "3A", "-keep", "kvraft")
