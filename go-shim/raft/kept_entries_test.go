@@ -40,7 +40,7 @@ func runWithKeptEntries(t *testing.T, f func(c *bulk, leader uint64)) {
 		_, err := c.Nodes[leader].TakeSnapshot(context.Background())
 		c.must(err)
 		c.write(leader, 1, 1)
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // virtual time for several disk checks, which must remove nothing yet
 		if bytes := directoryBytes(c.logDirs[leader]); bytes < 2*segmentBytes {
 			c.Fatalf("the log has only %d bytes on a large volume", bytes)
 		}
