@@ -84,10 +84,23 @@ func (r *replica) checkIntake(message []byte) error {
 	case deferSnapshot:
 		return errSnapshotDeferred
 	}
-	if kind == entriesRequest && reason == nil {
-		r.requests.hasRejectedEntries = false
-	}
+	r.noteTakenRequest(message, kind == entriesRequest && reason == nil)
 	return nil
+}
+
+// noteTakenRequest ends the deferral of snapshots when the log grows again. A leader that has compacted the
+// next entry probes with later ones. That ends it only if the leader may need this server to commit.
+func (r *replica) noteTakenRequest(message []byte, hasEntriesThatFit bool) {
+	rs, last := &r.requests, r.state.LastIndex
+	info, _ := core.Describe(message) // the core reports what is wrong with it
+	if info.Commit > rs.leaderCommit {
+		rs.leaderCommit, rs.leaderCommitAt = info.Commit, r.timer.elapsed
+	}
+	extendsLog := info.Index <= last && last < info.Index+info.Entries
+	mayBeNeeded := r.timer.elapsed-rs.leaderCommitAt >= r.electionTimeout
+	if hasEntriesThatFit && (extendsLog || mayBeNeeded) {
+		rs.hasRejectedEntries = false
+	}
 }
 
 func (r *replica) noteRejectedEntries(message []byte) {

@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/forward"
@@ -22,8 +23,11 @@ var (
 type requests struct {
 	lastID  uint64
 	waiting map[uint64]*request
-	// hasRejectedEntries is true from when the full log rejects entries until it takes some with room to spare.
+	// hasRejectedEntries is true from when the full log rejects entries until noteTakenRequest resets it.
 	hasRejectedEntries bool
+	// Meanwhile, leaderCommit is the highest commit index in a request, first seen at leaderCommitAt.
+	leaderCommit   uint64
+	leaderCommitAt time.Duration
 	// The log lacks missedIndex because of such a rejection, of the leader of missedTerm.
 	missedIndex, missedTerm uint64
 }

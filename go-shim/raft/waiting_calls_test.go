@@ -160,3 +160,44 @@ func TestFollowerForwardsNothingUntilItsReplicationResumes(t *testing.T) {
 		c.must(<-call)
 	})
 }
+
+// runWithDeferredSnapshot gives f a call on a follower whose log has room again because of a Restore of two
+// minutes. The leader no longer has the entries that this log has rejected.
+func runWithDeferredSnapshot(t *testing.T, f func(c *bulk, call <-chan error)) {
+	runBulk(t, bulkOptions{configure: withSmallLog}, func(c *bulk) {
+		leader, follower, _ := c.roles()
+		c.fsms[follower].applyTime.Store(int64(30 * time.Second))
+		c.fsms[follower].restoreTime.Store(int64(2 * time.Minute))
+		c.write(leader, 1, 1)
+		time.Sleep(time.Second) // virtual time, in which the follower begins to apply the command
+		c.fsms[follower].applyTime.Store(0)
+		c.Network.Isolate(follower, true)
+		c.write(leader, 40, 1<<10)
+		c.Network.Isolate(follower, false)
+		c.within(10*time.Second, "a snapshot is installed", func() bool { return c.Nodes[follower].State().SnapshotIndex > 0 })
+		call := c.proposeInBackground(follower)
+		for range 100 {
+			c.write(leader, 1, 1<<10)
+			time.Sleep(100 * time.Millisecond)
+		}
+		// A heartbeat now succeeds after each deferred snapshot, so the leader probes with later entries.
+		c.Network.SetLink(leader, follower, rafttest.Link{Delay: 300 * time.Millisecond})
+		defer c.keepWriting(leader, 1<<10)()
+		f(c, call)
+	})
+}
+
+func TestProbeDoesNotTakeTheResultOfACallWhileTheLeaderCommits(t *testing.T) {
+	runWithDeferredSnapshot(t, func(c *bulk, call <-chan error) { c.must(<-call) })
+}
+
+func TestProbeEndsTheDeferralOfASnapshotIfTheLeaderNeedsTheFollower(t *testing.T) {
+	runWithDeferredSnapshot(t, func(c *bulk, _ <-chan error) {
+		leader, _, other := c.roles()
+		c.Crash(other)
+		began := time.Now()
+		if c.write(leader, 1, 1); time.Since(began) > time.Minute {
+			c.Errorf("a write took %v", time.Since(began))
+		}
+	})
+}
