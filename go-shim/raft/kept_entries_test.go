@@ -30,18 +30,18 @@ func (v sharedVolume) Space(dir string) (free, total int64, err error) {
 	return max(free-directoryBytes(v.logDir), 0), total, err
 }
 
-// runWithKeptEntries gives f a leader whose log has two files, of which only kept entries need the first.
+// runWithKeptEntries gives f a leader whose log has three files, of which only kept entries need the first two.
 func runWithKeptEntries(t *testing.T, f func(c *bulk, leader uint64)) {
 	keepAll := func(config *raft.Config) { config.SnapshotBytes, config.LogTailBytes = 1<<40, 1<<30 }
 	runBulk(t, bulkOptions{isOnDisk: true, stateBytes: 8 << 20, configure: keepAll}, func(c *bulk) {
 		leader, follower, _ := c.roles()
 		c.Crash(follower)
-		c.write(leader, 17, 1<<20)
+		c.write(leader, 33, 1<<20)
 		_, err := c.Nodes[leader].TakeSnapshot(context.Background())
 		c.must(err)
 		c.write(leader, 1, 1)
 		time.Sleep(10 * time.Second) // virtual time for several disk checks, which must remove nothing yet
-		if bytes := directoryBytes(c.logDirs[leader]); bytes < 2*segmentBytes {
+		if bytes := directoryBytes(c.logDirs[leader]); bytes < 3*segmentBytes {
 			c.Fatalf("the log has only %d bytes on a large volume", bytes)
 		}
 		f(c, leader)
@@ -54,15 +54,15 @@ func runWithKeptEntries(t *testing.T, f func(c *bulk, leader uint64)) {
 func TestKeptEntriesMakeRoomForTheLog(t *testing.T) {
 	runWithKeptEntries(t, func(c *bulk, leader uint64) {
 		dir := c.logDirs[leader]
-		c.Cleanup(volume.Mount(dir, simdisk.New(dir, 2*segmentBytes+1<<20)))
-		c.within(5*time.Second, "a log file is removed", func() bool { return directoryBytes(dir) < 2*segmentBytes })
+		c.Cleanup(volume.Mount(dir, simdisk.New(dir, 3*segmentBytes+1<<20)))
+		c.within(5*time.Second, "a log file is removed", func() bool { return directoryBytes(dir) < 3*segmentBytes })
 	})
 }
 
 func TestKeptEntriesMakeRoomForASnapshot(t *testing.T) {
 	runWithKeptEntries(t, func(c *bulk, leader uint64) {
 		// 6 MiB are free, which is more than the reserve and less than a snapshot.
-		c.disks[leader].SetCapacity(2*segmentBytes + 14<<20)
+		c.disks[leader].SetCapacity(3*segmentBytes + 14<<20)
 		shared := sharedVolume{c.disks[leader], c.logDirs[leader]}
 		c.Cleanup(volume.Mount(c.dirs[leader], shared))
 		c.Cleanup(volume.Mount(c.logDirs[leader], shared))
@@ -74,9 +74,9 @@ func TestKeptEntriesMakeRoomForASnapshot(t *testing.T) {
 func TestKeptEntriesMakeRoomBeforeTheNextPeriodicCheck(t *testing.T) {
 	runWithKeptEntries(t, func(c *bulk, leader uint64) {
 		dir := c.logDirs[leader]
-		c.Cleanup(volume.Mount(dir, simdisk.New(dir, 2*segmentBytes+1<<20)))
+		c.Cleanup(volume.Mount(dir, simdisk.New(dir, 3*segmentBytes+1<<20)))
 		c.write(leader, 5, 1<<20)
-		if bytes := directoryBytes(dir); bytes >= 2*segmentBytes {
+		if bytes := directoryBytes(dir); bytes >= 3*segmentBytes {
 			c.Errorf("the log still has %d bytes", bytes)
 		}
 	})

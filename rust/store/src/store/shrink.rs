@@ -6,9 +6,11 @@ use crate::files::Folder;
 
 impl<F: Folder> Store<F> {
     /// Frees disk space now. Each group gives up its [kept](Store::keep_from) entries in the files that its
-    /// state no longer needs, and the store removes the files that it would otherwise reuse. Call it when
-    /// the volume is nearly full, so that entries for a follower do not crowd out the log or a snapshot.
+    /// state no longer needs, and the store removes those files, except one for its next segment. Call it
+    /// when the volume is nearly full, so that entries for a follower do not crowd out the log or a snapshot.
     /// It scans the index of every group, so pause between calls.
+    ///
+    /// Files are removed oldest first, so an idle group protects all later ones until a save has moved its state.
     ///
     /// # Errors
     /// [`Error::Io`]. No saved state is lost, and the store stays usable unless an earlier write has failed.
@@ -18,7 +20,7 @@ impl<F: Folder> Store<F> {
             group.drop_kept_in_old_segments();
         }
         let unneeded = self.unneeded_segments().min(self.segments.len().saturating_sub(1));
-        if self.is_read_only || (unneeded == 0 && self.free.is_empty()) {
+        if self.is_read_only || unneeded + self.free.len() <= 1 {
             return Ok(());
         }
         self.check_files()?; // a manifest that was moved away must still be valid when it returns
@@ -26,10 +28,7 @@ impl<F: Folder> Store<F> {
         self.write_manifest(&self.segments[unneeded..])?;
         self.free.extend(self.segments.drain(..unneeded));
         self.share_segments();
-        for segment in self.free.drain(..) {
-            // A file that stays is removed when the store is opened again.
-            let _ = self.folder.remove(&segment.at.file_name());
-        }
+        self.remove_spare_files(1); // another program could take the room that the log needs next
         Ok(())
     }
 }

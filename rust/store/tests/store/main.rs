@@ -12,3 +12,4 @@ mod migration;
 mod page_cache;
 mod processes;
 mod reads;
+mod shrink;

@@ -1,7 +1,7 @@
 //! Outlines, and reads of a few entries while the store saves.
 
 use pontoon_core::{Entry, Index, Payload, Restored};
-use pontoon_store::simulated::{Disk, Fate};
+use pontoon_store::simulated::Disk;
 use pontoon_store::{Batch, Error, Store};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
@@ -9,7 +9,7 @@ use rand::{Rng, SeedableRng};
 use crate::kit::*;
 
 /// The entries from `first` on, as far as the store has them.
-fn read_from(store: &Store<Disk>, group: u64, first: Index, max_bytes: usize) -> Vec<Entry> {
+pub fn read_from(store: &Store<Disk>, group: u64, first: Index, max_bytes: usize) -> Vec<Entry> {
     let mut entries = Vec::new();
     while let Some(location) = store
         .locate(group, first + entries.len() as Index..=Index::MAX, max_bytes)
@@ -71,12 +71,12 @@ fn reads_and_outlines_agree_with_the_saved_changes() {
     }
 }
 
-fn numbered(index: Index) -> Entry {
+pub fn numbered(index: Index) -> Entry {
     entry(1, [index.to_le_bytes(); 40].concat())
 }
 
 /// Saves one entry at a time, with a snapshot after every tenth.
-fn append_with_snapshots(store: &mut Store<Disk>, model: &mut Model, indexes: std::ops::RangeInclusive<Index>) {
+pub fn append_with_snapshots(store: &mut Store<Disk>, model: &mut Model, indexes: std::ops::RangeInclusive<Index>) {
     for index in indexes {
         save(store, model, 1, &entries(1, index, vec![numbered(index)]));
         if index % 10 == 0 {
@@ -108,57 +108,6 @@ fn kept_entries_outlive_snapshots_until_they_are_released() {
     assert!(disk.content().len() < files / 3, "{files} files before");
     // The file may have been reused, but the read never returns another entry.
     assert!(stale.read().map_or(true, |found| found.to_vec() == [numbered(3)]));
-}
-
-/// A store in which most files hold only kept entries.
-fn with_kept_entries(disk: &Disk) -> (Store<Disk>, Model) {
-    let (mut store, mut model) = (open(disk).unwrap(), Model::default());
-    append_with_snapshots(&mut store, &mut model, 1..=5);
-    store.keep_from(1, 3);
-    append_with_snapshots(&mut store, &mut model, 6..=95);
-    (store, model)
-}
-
-#[test]
-fn shrink_removes_the_files_that_only_kept_entries_need() {
-    let disk = Disk::default();
-    let (mut store, model) = with_kept_entries(&disk);
-    let files = disk.content().len();
-    store.shrink().unwrap();
-    assert!(disk.content().len() < files / 2, "{files} files before");
-    assert!(store.locate(1, 3..=3, 0).unwrap().is_none());
-    assert_eq!(
-        read_from(&store, 1, 91, 1000),
-        (91..=95).map(numbered).collect::<Vec<_>>()
-    );
-    store.check_files().unwrap();
-    assert_eq!(Model::of(&open(&disk).unwrap(), 1).unwrap(), model);
-}
-
-#[test]
-fn shrink_loses_nothing_if_it_fails_or_the_power_is_cut() {
-    let mut failures = 0;
-    for operations in 0..30 {
-        for (fate, continues) in [
-            (Fate::Lost, false),
-            (Fate::Kept, false),
-            (Fate::Lost, true),
-            (Fate::Kept, true),
-        ] {
-            let disk = Disk::default();
-            let (mut store, mut model) = with_kept_entries(&disk);
-            disk.stop_after(operations);
-            failures += u32::from(store.shrink().is_err());
-            if continues {
-                disk.set_full(false);
-                append_with_snapshots(&mut store, &mut model, 96..=125);
-            }
-            disk.cut_power(|| fate);
-            let found = Model::of(&open(&disk).unwrap(), 1).unwrap();
-            assert_eq!(found, model, "after {operations} operations");
-        }
-    }
-    assert!((12..100).contains(&failures), "{failures} of 120 calls failed");
 }
 
 #[test]
