@@ -55,7 +55,8 @@ func TestKeptEntriesMakeRoomForTheLog(t *testing.T) {
 	runWithKeptEntries(t, func(c *bulk, leader uint64) {
 		dir := c.logDirs[leader]
 		c.Cleanup(volume.Mount(dir, simdisk.New(dir, 3*segmentBytes+1<<20)))
-		c.within(5*time.Second, "a log file is removed", func() bool { return directoryBytes(dir) < 3*segmentBytes })
+		// The last file has yet to get its blocks, so no spare file may hold them.
+		c.within(5*time.Second, "two log files are removed", func() bool { return directoryBytes(dir) < 2*segmentBytes })
 	})
 }
 
