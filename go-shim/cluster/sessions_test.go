@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/rsm"
 )
 
@@ -45,6 +46,8 @@ type service struct {
 	ctx     context.Context
 	clients sync.WaitGroup
 
+	ignoresSnapshots bool
+
 	mu           sync.Mutex
 	replicas     []*rsm.RSM // of the cluster that runs
 	generation   int        // counts the clusters
@@ -59,6 +62,9 @@ func (s *service) startCluster() {
 		replica, err := rsm.New(&server, rsm.Config{Machine: &tally{}})
 		s.must(err)
 		s.fsm = replica
+		if s.ignoresSnapshots {
+			s.fsm = withoutSnapshot{replica}
+		}
 		s.start(host)
 		server.Server, replicas = s.servers[host], append(replicas, replica)
 	}
@@ -193,11 +199,37 @@ func TestClientsOutliveTwoRestoresAndARecovery(t *testing.T) {
 	})
 }
 
-func TestClusterThatWasNeverRestoredUsesIndexesAsClientIDs(t *testing.T) {
+func TestClientsOutliveASecondInit(t *testing.T) {
 	run(t, "abc", func(site *site) {
-		s := &service{site: site}
+		ctx, cancel := context.WithCancel(site.Context())
+		s := &service{site: site, ctx: ctx, acknowledged: map[string]int{}}
+		defer s.clients.Wait()
+		defer cancel()
+		const newClients = 16
+		for range 2 {
+			s.startCluster()
+			s.must(s.servers["a"].Init(site.ctx()))
+			s.addClients(newClients)
+			time.Sleep(15 * time.Second)
+			s.checkExecutions(newClients * s.generation)
+			s.crash("abc")
+			s.wipe("abc")
+		}
+	})
+}
+
+// withoutSnapshot is an RSM that starts empty on a directory of another FSM.
+type withoutSnapshot struct{ *rsm.RSM }
+
+func (withoutSnapshot) Restore(raft.Snapshot) error { return nil }
+
+func TestClusterOfAnEarlierReleaseKeepsIndexesAsClientIDs(t *testing.T) {
+	root := unpack(t, "testdata/542ceaf8.tar.gz")
+	run(t, "abc", func(site *site) {
+		site.root = root
+		s := &service{site: site, ignoresSnapshots: true}
 		s.startCluster()
-		s.must(s.servers["a"].Init(site.ctx()))
+		time.Sleep(10 * time.Second) // for the election
 		before := s.servers["a"].State().LastIndex
 		client, err := s.replicas[1].Open(site.ctx())
 		s.must(err)
