@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"fmt"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -52,8 +53,10 @@ func (r *replica) restartCatchUp() {
 // follower's read also connects its transport to the new leader, whose death it can then notice.
 func (r *replica) followUp() {
 	if r.state.Role == core.Leader {
+		r.forgetOffersAfterFailover()
 		r.checkTakeover()
 	} else {
+		r.takeover.followed = cmp.Or(r.events.leader, r.takeover.followed)
 		r.startCheckRead()
 	}
 }

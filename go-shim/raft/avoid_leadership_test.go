@@ -1,0 +1,160 @@
+//go:build go1.25
+
+package raft_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
+)
+
+// runAvoiding runs a cluster in which the servers from firstRemote on avoid leadership.
+func runAvoiding(t *testing.T, size int, firstRemote uint64, test func(c *bulk)) {
+	rafttest.Run(t, size, func(servers *rafttest.Cluster) {
+		c := &bulk{Cluster: servers, fsms: map[uint64]*bulkState{}}
+		c.New = func(config raft.Config) (*raft.Node, error) {
+			id := config.ID
+			c.fsms[id] = &bulkState{id: id}
+			config = raft.Config{ID: id, Voters: config.Voters, Seed: config.Seed, Logger: config.Logger, ForwardProposals: true}
+			config.AvoidLeadership = id >= firstRemote
+			return raft.New(config, c.fsms[id], c.Stores[id], c.Network.Endpoint(id))
+		}
+		c.Network.SetLinks(rafttest.Link{Delay: 10 * time.Millisecond})
+		c.StartAll()
+		time.Sleep(10 * time.Second)
+		test(c)
+	})
+}
+
+func (c *bulk) expectLeaderAmong(ids ...uint64) {
+	c.Helper()
+	if leader := c.Leader().State().ID; !slices.Contains(ids, leader) {
+		c.Fatalf("server %d leads, want one of %v\n%s", leader, ids, c.Logs())
+	}
+}
+
+func (c *bulk) expectNoElectionFor(d time.Duration) {
+	c.Helper()
+	before := c.Leader().State().Term
+	time.Sleep(d)
+	if after := c.Leader().State().Term; after != before {
+		c.Fatalf("the term rose from %d to %d\n%s", before, after, c.Logs())
+	}
+}
+
+func TestLeadershipReturnsHomeAfterEachFailure(t *testing.T) {
+	for name, fail := range map[string]func(c *bulk, id uint64){
+		"restart":   (*bulk).Start,
+		"partition": func(c *bulk, id uint64) { c.Network.Isolate(id, true) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			runAvoiding(t, 3, 3, func(c *bulk) {
+				for range 30 {
+					failed := c.Leader().State()
+					fail(c, failed.ID)
+					c.Until("a new leader", func() bool { now := c.Nodes[3].State(); return now.HasLeader && now.Term > failed.Term })
+					time.Sleep(time.Second)
+					c.Network.Isolate(failed.ID, false)
+					time.Sleep(time.Second)
+					c.expectLeaderAmong(1, 2)
+				}
+			})
+		})
+	}
+}
+
+func TestReturnOfLeadershipFailsNoWrite(t *testing.T) {
+	runAvoiding(t, 3, 3, func(c *bulk) {
+		c.must(c.Leader().TransferLeadership(c.Context(), 3))
+		var writers sync.WaitGroup
+		for i := range uint64(9) {
+			writers.Go(func() { c.write(1+i%3, 100, 1) })
+		}
+		writers.Wait()
+		c.expectLeaderAmong(1, 2)
+	})
+}
+
+func TestLeadershipRestsIfAllVotersAvoidIt(t *testing.T) {
+	runAvoiding(t, 3, 1, func(c *bulk) {
+		c.expectNoElectionFor(time.Minute)
+		c.must(c.Leader().Shutdown(c.Context()))
+		c.expectNoElectionFor(time.Minute)
+	})
+}
+
+func TestShutdownPrefersADistantVoterToOneThatAvoidsLeadership(t *testing.T) {
+	runAvoiding(t, 3, 3, func(c *bulk) {
+		leader := c.Leader().State().ID
+		other := 3 - leader
+		c.Network.SetLink(leader, other, rafttest.Link{Delay: 100 * time.Millisecond})
+		c.write(leader, 1, 1)
+		c.must(c.Nodes[leader].Shutdown(c.Context()))
+		c.expectLeaderAmong(other)
+	})
+}
+
+func TestAvoidingVoterLeadsWhileNoOtherCanServe(t *testing.T) {
+	runAvoiding(t, 3, 2, func(c *bulk) {
+		c.fsms[1].applyTime.Store(int64(2 * time.Minute))
+		c.write(2, 1, 1)
+		time.Sleep(30 * time.Second)
+		c.fsms[1].applyTime.Store(0)
+		c.expectLeaderAmong(2, 3)
+		c.expectNoElectionFor(time.Minute)
+		time.Sleep(35 * time.Second)
+		c.expectLeaderAmong(1)
+	})
+}
+
+// Server 1 reaches the leader and looks healthy, but it cannot win an election.
+func TestOffersToAVoterWithoutAMajorityBecomeRare(t *testing.T) {
+	runAvoiding(t, 5, 2, func(c *bulk) {
+		c.Network.Filter(func(from, to uint64, _ []byte) bool { return from == 2 || to == 2 })
+		time.Sleep(3 * time.Minute)
+		c.expectLeaderAmong(2)
+		c.expectNoElectionFor(10 * time.Minute)
+		c.Network.Filter(func(uint64, uint64, []byte) bool { return true })
+		time.Sleep(7 * time.Minute)
+		c.expectLeaderAmong(1)
+
+		time.Sleep(time.Minute) // that offer counts as accepted, so the next need not wait
+		c.must(c.Nodes[1].TransferLeadership(context.Background(), 2))
+		time.Sleep(time.Second)
+		c.expectLeaderAmong(1)
+	})
+}
+
+func TestVoterWhoseLinkKeepsFailingGetsFewOffers(t *testing.T) {
+	runAvoiding(t, 3, 2, func(c *bulk) {
+		for i := range 100 {
+			c.Network.Isolate(1, i%2 == 0)
+			if i < 50 {
+				time.Sleep(5 * time.Second)
+			} else {
+				c.expectNoElectionFor(5 * time.Second)
+			}
+		}
+	})
+}
+
+func TestVoterWhoseRequestsAreLostGetsNoOffer(t *testing.T) {
+	runAvoiding(t, 3, 2, func(c *bulk) {
+		c.Network.Filter(func(from, _ uint64, _ []byte) bool { return from != 1 })
+		time.Sleep(20 * time.Second)
+		c.expectNoElectionFor(3 * time.Minute)
+	})
+}
+
+func TestLabProfileRejectsAvoidLeadership(t *testing.T) {
+	config := raft.Config{ID: 1, Voters: []uint64{1}, Profile: raft.ProfileLab, AvoidLeadership: true}
+	if err := config.Validate(); !errors.Is(err, raft.ErrConfig) {
+		t.Errorf("got %v, want ErrConfig", err)
+	}
+}
