@@ -23,6 +23,7 @@ const (
 type applicant struct {
 	role              role
 	isAddressRecorded bool // the members list it with exactly the address that it gives
+	declinesVote      bool // it has Config.Learner
 }
 
 // incumbent is a member other than the applicant.
@@ -41,6 +42,7 @@ const (
 	recordVoter                     // store the address of an applicant that already votes
 	displace                        // remove an incumbent
 	promote                         // give the applicant a vote; this leaves a demoted one a learner
+	demote                          // mark the applicant as a learner that no leader promotes by itself
 )
 
 // memberChange is one step of an admission.
@@ -49,8 +51,8 @@ type memberChange struct {
 	incumbent uint64 // for displace
 }
 
-// decideChanges returns the membership changes, in order, that make an applicant a voter and the only
-// member at its socket.
+// decideChanges returns the membership changes, in order, that give an applicant its role and make it the
+// only member at its socket. They never take a vote from the applicant.
 func decideChanges(a applicant, incumbents []incumbent) (changes []memberChange) {
 	// This comes first, so that AddServer rejects a removed server before that can displace its successor.
 	if !a.isAddressRecorded {
@@ -65,8 +67,13 @@ func decideChanges(a applicant, incumbents []incumbent) (changes []memberChange)
 			changes = append(changes, memberChange{displace, other.id})
 		}
 	}
-	if a.role != voter {
+	// This comes last, because a server that has its role stops asking, and displaces fewer incumbents.
+	switch {
+	case a.role == voter:
+	case !a.declinesVote:
 		changes = append(changes, memberChange{kind: promote})
+	case a.role != demotedLearner:
+		changes = append(changes, memberChange{kind: demote})
 	}
 	return changes
 }
@@ -105,12 +112,13 @@ func (s *Server) admit(ctx context.Context, m raft.Member) error {
 	if err != nil {
 		return err
 	}
-	var a applicant
+	a := applicant{declinesVote: m.Learner}
 	if known, isMember := find(members, m.ID); isMember {
 		if err := s.checkSameSocket(ctx, known, raftAddress(m.Address)); err != nil {
 			return err
 		}
-		a = applicant{role: s.roleOf(known), isAddressRecorded: known.Address == m.Address}
+		a.role = s.roleOf(known)
+		a.isAddressRecorded = known.Address == m.Address
 	}
 	for _, change := range decideChanges(a, s.surveyIncumbents(ctx, members, m)) {
 		switch change.kind {
@@ -118,6 +126,8 @@ func (s *Server) admit(ctx context.Context, m raft.Member) error {
 			err = s.AddServer(ctx, raft.Member{ID: m.ID, Address: m.Address, Learner: change.kind == recordLearner})
 		case displace:
 			err = s.displace(ctx, change.incumbent, m.ID)
+		case demote:
+			err = s.DemoteServer(ctx, m.ID)
 		case promote:
 			err = s.AddJoiningServer(ctx, m)
 		}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -35,9 +36,23 @@ func TestAdmissionTable(t *testing.T) {
 	`, func(in truthtable.Inputs) string {
 		other := incumbent{7, roles[in["incumbent"]], in["address"] == "same", in["address"] == "alias"}
 		var steps []string
-		for _, change := range decideChanges(applicant{roles[in["applicant"]], in.Is("recorded")}, []incumbent{other}) {
+		for _, change := range decideChanges(applicant{roles[in["applicant"]], in.Is("recorded"), false}, []incumbent{other}) {
 			steps = append(steps, names[change.kind])
 		}
 		return cmp.Or(strings.Join(steps, ","), "none")
 	})
+}
+
+func TestApplicantThatDeclinesItsVoteIsNeverPromoted(t *testing.T) {
+	for role, want := range map[role][]memberChange{
+		notMember:      {{kind: recordLearner}, {displace, 7}, {kind: demote}},
+		joiningLearner: {{displace, 7}, {kind: demote}},
+		demotedLearner: {{displace, 7}},
+		voter:          {{displace, 7}},
+	} {
+		got := decideChanges(applicant{role, role != notMember, true}, []incumbent{{id: 7, role: voter, hasSameAddress: true}})
+		if !slices.Equal(got, want) {
+			t.Errorf("role %d: got %v, want %v", role, got, want)
+		}
+	}
 }

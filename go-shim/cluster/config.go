@@ -44,6 +44,17 @@ type Config struct {
 	// Configure, if not nil, can change other settings, such as timeouts and loggers, before Open uses
 	// them. It must not change the IDs, Voters, Join, Profile, SnapshotDir or Host.
 	Configure func(*raft.Config, *transport.Options)
+
+	// Learner makes this server a read replica. It serves reads and forwards proposals, but never asks for
+	// a vote, so no majority depends on it. It can join only under a leader of release 0.1.9 or later, and
+	// waits for one. With an empty directory at a voter's address it replaces that voter, which leaves the
+	// cluster with one voter fewer.
+	//
+	// Init on such a server returns raft.ErrConfig. So does Open if the directory belongs to a voter, as
+	// after Restore or Recover. To make a replica a voter, open it without the option and call AddServer.
+	Learner bool
+	// AvoidLeadership sets raft.Config.AvoidLeadership: this voter leads only while no other can.
+	AvoidLeadership bool
 }
 
 // settings checks the configuration, and returns the settings of the node and the transport without IDs.
@@ -56,6 +67,7 @@ func (c *Config) settings() (node raft.Config, network transport.Options, err er
 	}
 	host, _, _ := net.SplitHostPort(c.Address)
 	node = raft.Config{Join: true, ForwardProposals: true, SnapshotDir: datadir.Dir(c.Dir).Snapshots()}
+	node.AvoidLeadership = c.AvoidLeadership
 	network = transport.Options{Host: host, Address: cmp.Or(c.Listen, c.Address), TLSDir: c.TLSDir, InsecurePlainText: c.InsecurePlainText}
 	if c.Configure != nil {
 		c.Configure(&node, &network)

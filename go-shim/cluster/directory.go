@@ -38,7 +38,7 @@ func Restore(dir, address string, backup io.Reader) (raft.BackupInfo, error) {
 	return datadir.Dir(dir).Restore(datadir.NewID(), address, backup)
 }
 
-// inspect describes the directory, and rejects one that belongs to another address. It changes no file.
+// inspect describes the directory, and rejects one that belongs to another address or role. It changes no file.
 func (c *Config) inspect() (hook.StorageInfo, error) {
 	info, err := datadir.Dir(c.Dir).Inspect()
 	switch {
@@ -54,6 +54,9 @@ func (c *Config) inspect() (hook.StorageInfo, error) {
 	case !c.matches(raftAddress(info.Address)):
 		err = fmt.Errorf("%w: %s belongs to %s, and this server is at %s: start it at its own address, or add this server with an empty directory. "+
 			"To make a separate cluster from a copy, recover it first", ErrWrongAddress, c.Dir, raftAddress(info.Address), c.Address)
+	}
+	if err == nil {
+		err = c.checkLearner(info)
 	}
 	return info, err
 }

@@ -13,8 +13,8 @@ import (
 )
 
 // Init creates a cluster, which the waiting servers then join. Call it once, on one of the servers in
-// Config.Peers, as an operator's command and not at every start. It returns when this server leads and
-// its peers have joined, but waits for the peers only a few seconds.
+// Config.Peers, as an operator's command and not at every start. It returns when the cluster serves and
+// the peers have joined, but waits for the peers only a few seconds. With Config.Learner it returns raft.ErrConfig.
 //
 // Init first asks the peers, and the peers that they list. It changes nothing and returns
 // ErrInitialized if one of them belongs to a cluster, or ErrSilentPeer if one does not reply within an
@@ -32,6 +32,9 @@ func (s *Server) Init(ctx context.Context) error { return s.initialize(ctx, fals
 func (s *Server) ForceInit(ctx context.Context) error { return s.initialize(ctx, true) }
 
 func (s *Server) initialize(ctx context.Context, isForced bool) error {
+	if s.config.Learner {
+		return errInitOnLearner
+	}
 	if s.State().Term > 0 {
 		return s.clusterExists(s.config.Address + " belongs to a cluster")
 	}
@@ -60,7 +63,7 @@ func (s *Server) initialize(ctx context.Context, isForced bool) error {
 		return fmt.Errorf("cluster: the cluster was created, but does not serve yet: %w", err)
 	}
 	s.wake()
-	s.awaitVoters(ctx, peers)
+	s.awaitPeers(ctx, peers)
 	return nil
 }
 
@@ -89,11 +92,11 @@ func (s *Server) checkReachable(ctx context.Context) error {
 	return fmt.Errorf("%w: %w: %v: check that the address leads to this machine", ErrWrongAddress, errUnreached, own)
 }
 
-// awaitVoters waits, for a limited time, until each peer that has replied is a voter.
-func (s *Server) awaitVoters(ctx context.Context, peers []status) {
-	isVoter := func(m raft.Member) bool { return !m.Learner }
+// awaitPeers waits, for a limited time, until each peer that has replied has joined.
+func (s *Server) awaitPeers(ctx context.Context, peers []status) {
+	hasJoined := func(m raft.Member) bool { return !s.awaitsVote(m) }
 	isMissing := func(peer status) bool {
-		return peer.err == nil && !slices.ContainsFunc(s.membersAt(peer.Address), isVoter)
+		return peer.err == nil && !slices.ContainsFunc(s.membersAt(peer.Address), hasJoined)
 	}
 	deadline := time.Now().Add(s.timeouts.absence)
 	for slices.ContainsFunc(peers, isMissing) && time.Now().Before(deadline) {

@@ -47,7 +47,7 @@ func (s *Server) checkSilentMembers(invited []status) error {
 			if !s.awaitsVote(here[0]) {
 				return fmt.Errorf("the member at %s replies at %s too, in place of server %d: correct that name, or remove %[2]s", raftAddress(m.Address), st.at, here[0].ID)
 			}
-			_ = s.awaitChange(s.ctx, request{Join: m.ID, MemberAddress: m.Address}) // the next round tries again
+			_ = s.awaitChange(s.ctx, joinRequest(m, 0)) // the next round tries again
 		}
 	}
 	return nil
@@ -71,7 +71,7 @@ func (s *Server) change(ctx context.Context, req request) error {
 	if req.Remove != 0 {
 		return s.RemoveServer(ctx, req.Remove)
 	}
-	err := s.admit(ctx, raft.Member{ID: req.Join, Address: req.MemberAddress})
+	err := s.admit(ctx, req.applicant())
 	if errors.Is(err, raft.ErrAddress) { // admit has just reached the server, so its Raft node is what is silent
 		return fmt.Errorf("%w. If that lasts, check this server's disk and its network connection to the leader", err)
 	}

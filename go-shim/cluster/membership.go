@@ -21,7 +21,7 @@ const logInterval = 10 * time.Second
 var localPort = regexp.MustCompile(`\S+->`)
 
 // Health is like raft.Node.Health, and also covers the server's membership. It reports
-// raft.ErrNotAdmitted, with the reason, until a server that started empty has joined and votes. It
+// raft.ErrNotAdmitted, with the reason, until a server that started empty has joined in its role. It
 // reports ErrRemoved once a removed server has learned of its removal from the leader. An only member
 // warns with raft.ErrForeignCluster while a listed peer belongs to another cluster.
 func (s *Server) Health() error {
@@ -116,7 +116,7 @@ func (s *Server) round() error {
 	case isRecorded && len(members) == 1:
 		return findOtherClusters(own.Cluster, invited)
 	case isRecorded && own.Leader != "":
-		return s.checkSilentMembers(invited)
+		return cmp.Or(s.checkSilentMembers(invited), s.config.warnOfPromotion(here[0]))
 	case !s.network.isOpen.Load() && len(members) > 1:
 		return fmt.Errorf("%w: start the other members, or check that %s leads to this machine", errUnreached, s.config.Address)
 	case len(members) == 1 && len(here) == 1 && here[0].ID == own.ID && own.Leader == "": // it is about to elect itself
@@ -129,7 +129,8 @@ func (s *Server) round() error {
 			return err
 		}
 	}
-	err := s.callLeader(s.ctx, leader.Leader, request{Join: own.ID, MemberAddress: s.config.memberAddress(), Cluster: leader.Cluster})
+	self := raft.Member{ID: own.ID, Address: s.config.memberAddress(), Learner: s.config.Learner}
+	err := s.callLeader(s.ctx, leader.Leader, joinRequest(self, leader.Cluster))
 	if errors.Is(err, hook.ErrRemovedID) {
 		return fmt.Errorf("%w, or replaced by another directory: stop it. To add %s again, move %s aside and start it empty", ErrRemoved, s.config.Address, s.config.Dir)
 	} else if err != nil {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -34,12 +35,29 @@ type request struct {
 	// Join asks the leader of Cluster to give a place to the server with this ID and MemberAddress.
 	Join          uint64 `json:",omitempty"`
 	MemberAddress string `json:",omitempty"`
+	// JoinAsLearner replaces Join for a server that must not get a vote. A leader before 0.1.9 ignores it.
+	JoinAsLearner uint64 `json:",omitempty"`
 	// Remove asks the leader of Cluster to remove the server with this ID.
 	Remove  uint64 `json:",omitempty"`
 	Cluster uint64 `json:",omitempty"`
 	// Caller is a random number that tells concurrent removals of one sender apart.
 	Caller uint64 `json:",omitempty"`
 }
+
+// joinRequest asks the leader of a cluster to give m a place.
+func joinRequest(m raft.Member, cluster uint64) request {
+	if m.Learner {
+		return request{JoinAsLearner: m.ID, MemberAddress: m.Address, Cluster: cluster}
+	}
+	return request{Join: m.ID, MemberAddress: m.Address, Cluster: cluster}
+}
+
+// applicant is the inverse of joinRequest.
+func (req request) applicant() raft.Member {
+	return raft.Member{ID: cmp.Or(req.JoinAsLearner, req.Join), Address: req.MemberAddress, Learner: req.JoinAsLearner != 0}
+}
+
+func (req request) changesMembers() bool { return req.applicant().ID != 0 || req.Remove != 0 }
 
 // status is the reply to a request.
 type status struct {
@@ -49,6 +67,8 @@ type status struct {
 	IsInitializing bool
 	Leader         string   // its address, if one is known
 	Peers          []string // the listed peers and the inviters
+	// KnowsLearners is true if the server understands request.JoinAsLearner.
+	KnowsLearners bool
 	// Failure is why a join or a removal has failed. It matches the errors in causes at these positions.
 	Failure string `json:",omitempty"`
 	Causes  []int  `json:",omitempty"`
@@ -103,7 +123,7 @@ func describe(statuses []status) string {
 // call sends a request on a connection of its own, so an earlier failure does not delay it.
 func (s *Server) call(ctx context.Context, address string, req request) status {
 	limit := s.timeouts.reply
-	if req.Join != 0 || req.Remove != 0 {
+	if req.changesMembers() {
 		limit += s.timeouts.absence // a leader of 0.1.3 takes that long
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errors.New("timeout"))
@@ -148,7 +168,11 @@ func (s *Server) callLeader(ctx context.Context, address string, req request) er
 	if address == s.config.Address {
 		return s.awaitChange(ctx, req)
 	}
-	return s.call(ctx, address, req).failure()
+	reply := s.call(ctx, address, req)
+	if reply.err == nil && req.JoinAsLearner != 0 && !reply.KnowsLearners {
+		return errLeaderLacksLearners
+	}
+	return reply.failure()
 }
 
 // handler is the transport.Peer of controlGroup.
@@ -178,7 +202,7 @@ func (h handler) Handle(encoded []byte) ([]byte, error) {
 	if req.CallBack && req.Cluster != 0 && req.Cluster == st.Cluster && checkAddress(req.From) == nil {
 		s.call(s.ctx, req.From, request{})
 	}
-	if req.Join != 0 || req.Remove != 0 {
+	if req.changesMembers() {
 		if err := s.awaitChange(s.ctx, req); err != nil {
 			st.Failure = err.Error()
 			for i, cause := range causes {
@@ -201,6 +225,7 @@ func (s *Server) status(inviter string) status {
 	if st.IsEmpty && checkAddress(inviter) == nil && !slices.Contains(s.inviters, inviter) && len(s.inviters) < invitersMax {
 		s.inviters = append(s.inviters, inviter)
 	}
+	st.KnowsLearners = true
 	st.Peers = slices.Concat(s.config.Peers, s.inviters)
 	if members, _ := s.Members(); state.HasLeader {
 		leader, _ := find(members, state.Leader)

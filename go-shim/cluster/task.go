@@ -45,6 +45,11 @@ func (s *Server) renewTask(req request) *task {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.DeleteFunc(s.tasks, func(_ request, t *task) bool { return t.ctx.Err() != nil })
+	for earlier, t := range s.tasks {
+		if earlier.Join != 0 && earlier.Join == req.JoinAsLearner {
+			t.cancel() // the server has restarted, and no longer wants a vote
+		}
+	}
 	limit := s.timeouts.reply + s.timeouts.absence
 	if t := s.tasks[req]; t != nil {
 		t.expiry.Reset(limit)

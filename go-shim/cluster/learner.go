@@ -1,0 +1,43 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+
+	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/raft"
+)
+
+// These errors tell the operator of a server with Config.Learner what to do. They also serve pontoon-kv.
+var (
+	errInitOnLearner = fmt.Errorf("%w: this server has the learner option, so it cannot create a cluster: "+
+		"run init on a server without that option, and this one then joins", raft.ErrConfig)
+	errLeaderLacksLearners = errors.New("the leader runs a release before 0.1.9, which cannot add a server with the learner option: " +
+		"upgrade the voters, and this server then joins")
+	errPromotedLearner = errors.New("this server was made a voter, so it will not start again with the learner option: " +
+		"remove that option, or " + demotionAdvice)
+)
+
+const demotionAdvice = "demote it with DemoteServer or RAFT DEMOTE"
+
+// checkLearner rejects Config.Learner for a directory whose server would vote.
+func (c *Config) checkLearner(info hook.StorageInfo) error {
+	switch {
+	case !c.Learner || !info.IsVoter:
+		return nil
+	case info.IsOnlyVoter:
+		return fmt.Errorf("%w: this server has the learner option, but %s belongs to its cluster's only voter, as after a restore or a recovery: "+
+			"start it without the option. When the other voters have joined, %s, and restart it with the option", raft.ErrConfig, c.Dir, demotionAdvice)
+	default:
+		return fmt.Errorf("%w: this server has the learner option, but %s belongs to a voter: "+
+			"start it without the option, %s while it runs, and restart it with the option", raft.ErrConfig, c.Dir, demotionAdvice)
+	}
+}
+
+// warnOfPromotion returns a finding if an operator has given this learner a vote.
+func (c *Config) warnOfPromotion(own raft.Member) error {
+	if c.Learner && !own.Learner {
+		return errPromotedLearner
+	}
+	return nil
+}
