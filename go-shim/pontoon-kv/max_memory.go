@@ -2,7 +2,9 @@ package main
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/dustin/go-humanize"
 	"pontoon.dev/go-shim/raft"
@@ -30,6 +32,20 @@ func (s *server) memoryWarning() string {
 	}
 	return fmt.Sprintf("the data uses %s and -max-memory is %s, so commands that add data %s rejected: delete keys, or add memory and raise the limit",
 		humanize.IBytes(uint64(size)), humanize.IBytes(uint64(s.maxMemory)), effect)
+}
+
+// logMemoryLimit warns when the data reaches the limit. It warns again only after the size has fallen
+// well below that.
+func (s *server) logMemoryLimit(logger *slog.Logger) {
+	for isLogged := false; !wait(s.node.Done(), time.Second); {
+		switch warning := s.memoryWarning(); {
+		case warning == "":
+			isLogged = false
+		case !isLogged && s.isAtMemoryLimit():
+			isLogged = true
+			logger.Warn("pontoon-kv: " + warning)
+		}
+	}
 }
 
 // mayAddData reports whether a command is of a kind that the limit rejects.

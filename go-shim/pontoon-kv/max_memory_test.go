@@ -5,10 +5,12 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"pontoon.dev/go-shim/raft"
 )
@@ -152,4 +154,37 @@ func TestSizeDependsOnlyOnTheContent(t *testing.T) {
 	if got, want := d.size.Load(), restored.size.Load(); got != want || got == 0 {
 		t.Errorf("the size is %d, and %d after a restore", got, want)
 	}
+}
+
+func TestMemoryLimitIsLoggedOnceEachTimeItIsReached(t *testing.T) {
+	withMemoryLimit(t, true, func(c simulated, s *session) {
+		var log strings.Builder
+		leader, done := c.servers[c.Leader()], make(chan struct{})
+		go func() {
+			defer close(done)
+			leader.logMemoryLimit(slog.New(slog.NewTextHandler(&log, nil)))
+		}()
+		for range 2 {
+			s.expect("SET large "+strings.Repeat("x", testMemoryLimit), "+OK")
+			time.Sleep(5 * time.Second)
+			s.expect("DEL large", ":1")
+			time.Sleep(5 * time.Second)
+		}
+		leader.node.Stop()
+		<-done
+		if strings.Count(log.String(), "are rejected") != 2 {
+			c.Errorf("want two warnings in:\n%s", &log)
+		}
+	})
+}
+
+func TestCommandInfoFlagsWhatTheMemoryLimitRejects(t *testing.T) {
+	withMemoryLimit(t, true, func(c simulated, _ *session) {
+		for name, want := range map[string]bool{"set": true, "del": false, "get": false} {
+			info, err := c.connect(c.Leader()).Do("COMMAND", "INFO", name)
+			if err != nil || strings.Contains(fmt.Sprint(info), "denyoom") != want {
+				c.Errorf("%s: %v, %v", name, info, err)
+			}
+		}
+	})
 }

@@ -63,6 +63,8 @@ func TestCommandLineMistakesAreNamed(t *testing.T) {
 		server + " -address " + listen:                 "-address: ",
 		server + " -clients 6379":                      "host is missing",
 		server + " -snapshot-bytes 1,5GB":              "such as",
+		server + " -max-memory 0.75":                   "give a size with a unit",
+		server + " -learner":                           "-learner needs -peers",
 		server + " -data=~/data":                       "not expanded",
 		server + " -password-file " + empty:            "is empty",
 		server + " -clients-ca " + empty:               "no complete PEM block",
@@ -83,6 +85,19 @@ func TestSizesTakeUnits(t *testing.T) {
 	for text, want := range map[string]byteCount{"5000": 5000, "0x10": 16, "1_000": 1000, "64MiB": 64 << 20, "1.5 GB": 1_500_000_000} {
 		if got := byteCount(0); got.Set(text) != nil || got != want {
 			t.Errorf("%s: %d", text, got)
+		}
+	}
+}
+
+func TestMemoryLimitRejectsAShare(t *testing.T) {
+	for text, want := range map[string]memoryLimit{"0": 0, "0.0": 0, "0MiB": 0, "1": 1, "0.75GiB": 768 << 20, "0.5kb": 500, "357913941.33": 357913941} {
+		if got := memoryLimit(7); got.Set(text) != nil || got != want {
+			t.Errorf("%s: got %d, want %d", text, got, want)
+		}
+	}
+	for _, text := range []string{"0.75", ".5", "0.75 B", "1.5", "0.0001KiB", "75%", "0,75", "-1"} {
+		if got := memoryLimit(0); got.Set(text) == nil {
+			t.Errorf("%s is accepted as %d", text, got)
 		}
 	}
 }

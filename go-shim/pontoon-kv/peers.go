@@ -38,7 +38,7 @@ func (o *options) openWithPeers(a access) (*server, error) {
 	db := newDatabase()
 	member, err := raftcluster.Open(raftcluster.Config{
 		Dir: string(o.data), Address: address.Servers(o.address), Listen: o.listen, Peers: o.peers,
-		ClientAddress: address.Clients(o.address), TLSDir: o.tls, InsecurePlainText: o.insecure,
+		ClientAddress: address.Clients(o.address), TLSDir: o.tls, InsecurePlainText: o.insecure, Learner: o.learner,
 		Configure: func(config *raft.Config, network *transport.Options) {
 			network.DownAfter = o.downAfter
 			o.tune(config)
