@@ -167,6 +167,7 @@ func (w *peersWorld) initialize(s step) {
 	isFirst := !slices.ContainsFunc(w.site(servers[0].host), func(h *host) bool { return h.dir != nil && h.dir.hasData.Load() })
 	isListed := func(s *server) bool { return slices.Contains(s.host.peers, s.host) }
 	isRoutine := isFirst && s.How != 6 && w.isCalm() && !slices.ContainsFunc(servers[0].host.peers, isDown) && !slices.ContainsFunc(servers, func(s *server) bool { return !isListed(s) })
+	isRoutine = isRoutine && !slices.ContainsFunc(servers, (*server).isReplica)
 	mayCreate := isForced || slices.ContainsFunc(servers, func(s *server) bool { return !w.canKnowCluster(s.host) })
 	w.Count("check 9: an init")
 	errs := make([]error, len(servers))

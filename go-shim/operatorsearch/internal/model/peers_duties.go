@@ -8,8 +8,9 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// checkServer checks that a server has no member of another cluster.
+// checkServer checks that a server has no member of another cluster, and no replica as a voter.
 func (w *peersWorld) checkServer(s *server) {
+	w.checkReplicas(s)
 	for _, m := range s.members() {
 		isForeign := func(d *directory) bool { return d.owner == m.ID && d.cluster != nil && d.cluster != s.dir.cluster }
 		isOwn := func(d *directory) bool { return d.owner == m.ID && d.cluster == s.dir.cluster }
@@ -63,7 +64,7 @@ func (w *peersWorld) dutyToServe(c *cluster) (violation, bool) {
 			certain = append(certain, live(voter))
 		case voter != nil:
 			uncertain = append(uncertain, live(append(successors, voter)...))
-		case len(successors) > 0:
+		case slices.ContainsFunc(successors, func(d *directory) bool { return !w.roles.isReplica(h, d) }):
 			uncertain = append(uncertain, live(successors...))
 		}
 		if voter != nil {
@@ -89,7 +90,7 @@ func (w *peersWorld) await(duties map[*cluster]violation) map[*cluster]string {
 		for c := range written {
 			if members := c.writer.members(); slices.Contains(w.site(c.home), s.host) && (s.dir.cluster == c || s.dir.cluster == nil) {
 				isNew, hasPlace := !slices.Equal(members, c.members), w.hasPlace(s, c, members)
-				mayHaveChanged = mayHaveChanged || isNew || !hasPlace && !slices.ContainsFunc(members, s.isVoter)
+				mayHaveChanged = mayHaveChanged || isNew || !hasPlace && !slices.ContainsFunc(members, s.hasRole)
 				isBehind = isBehind || !hasPlace || isNew && len(voters(members)) < len(members)
 				isDue = isDue || !hasPlace && w.canFind(s, c, members)
 			}
@@ -120,14 +121,14 @@ func (w *peersWorld) observe(c *cluster, write string) {
 
 func (s *server) isVoter(m raft.Member) bool { return m.ID == s.dir.owner && !m.Learner }
 
-// hasPlace reports whether a server is the one healthy voter at its socket and has all writes, or knows that it was removed.
+// hasPlace reports whether a server is the one healthy member at its socket and has all writes, or knows that it was removed.
 func (w *peersWorld) hasPlace(s *server, c *cluster, members []raft.Member) bool {
 	health := s.health()
 	here := slices.DeleteFunc(slices.Clone(members), func(m raft.Member) bool { return w.hostAt(m.Address) != s.host })
 	if !hasID(here, s.id) {
 		return errors.Is(health, peers.ErrRemoved) || s.node.Err() != nil
 	}
-	return len(here) == 1 && s.isVoter(here[0]) && canServe(health) && len(missing(c.acknowledged, s.writes())) == 0
+	return len(here) == 1 && s.hasRole(here[0]) && canServe(health) && len(missing(c.acknowledged, s.writes())) == 0
 }
 
 // canFind reports whether nothing keeps a server from a serving cluster: it has a member's address, one

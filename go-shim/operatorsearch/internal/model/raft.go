@@ -72,6 +72,7 @@ func raftMode(library raftLibrary) search.Mode {
 				w := &raftWorld{library: library, random: rand.New(rand.NewPCG(seed, 0)), network: rafttest.NewNetwork(seed), applicants: map[applicant]bool{}}
 				w.world = &world{Outcome: o, timing: raftTiming, driver: w, size: p.Number(0), storage: p.Setup[1], snapshots: p.Setup[2], root: root, licenses: math.MaxInt}
 				w.setGuards(p)
+				w.roles = rolesOf(p)
 				w.bootstrap()
 				w.run(w.actions(), p.Steps, 0)
 			})
@@ -192,6 +193,7 @@ func (w *raftWorld) start(h *host) {
 		w.checkFiles(h, &loaded, false)
 		config := w.config(h.id, dir)
 		config.Join, config.Logger = h.bootstrap == nil, search.Logger(s.noteWarning)
+		config.AvoidLeadership = w.roles.avoiders.has(h)
 		dir.user = h.id
 		s.node, err = w.library.start(config, w.machine(s.fsm), s.storage, s)
 	}

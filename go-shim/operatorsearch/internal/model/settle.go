@@ -23,6 +23,7 @@ func (w *world) settle() {
 			w.Count("check 1: a cluster must serve")
 		}
 	}
+	w.checkLeadershipSettles()
 	written := w.driver.await(duties)
 	for i, c := range w.clusters {
 		if written[c] == "" && c.isServing {

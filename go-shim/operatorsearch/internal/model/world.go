@@ -85,6 +85,7 @@ type world struct {
 	root      string // of the directories
 
 	isUnguarded bool // see search.Plan
+	roles       roles
 
 	hosts       []*host
 	clusters    []*cluster
