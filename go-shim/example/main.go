@@ -26,7 +26,9 @@ type words struct{ sync.Map }
 
 func (w *words) Apply(entry raft.Entry) any {
 	var word, meaning string
-	fmt.Sscanf(string(entry.Command), "%q=%q", &word, &meaning)
+	if _, err := fmt.Sscanf(string(entry.Command)+"\n", "%q=%q\n", &word, &meaning); err != nil {
+		log.Panicf("entry %d has an unknown command: upgrade this server", entry.Index)
+	}
 	w.Store(word, meaning)
 	return nil
 }

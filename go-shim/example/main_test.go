@@ -46,3 +46,12 @@ func TestOlderSnapshotIsRestored(t *testing.T) {
 		t.Errorf("restored %q", got)
 	}
 }
+
+func TestUnknownCommandStopsTheServer(t *testing.T) {
+	defer func() {
+		if cause := fmt.Sprint(recover()); !strings.Contains(cause, "upgrade this server") {
+			t.Errorf("Apply ended with %s", cause)
+		}
+	}()
+	(&words{}).Apply(raft.Entry{Command: []byte(`"word"="meaning" if absent`)})
+}

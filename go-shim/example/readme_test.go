@@ -5,11 +5,14 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"math/big"
 	"math/rand/v2"
 	"net"
@@ -159,10 +162,13 @@ func TestWordsSurviveAnHourOfFaults(t *testing.T) {
 	})
 }
 
-// sequence is an rsm.Machine that returns the next number for each command.
+// sequence is an rsm.Machine that has one command, which returns the next number.
 type sequence struct{ last uint64 }
 
 func (m *sequence) Apply(command []byte) []byte {
+	if string(command) != "next" {
+		log.Panicf("unknown command %q: upgrade this server", command)
+	}
 	m.last++
 	return strconv.AppendUint(nil, m.last, 10)
 }
@@ -183,12 +189,9 @@ func TestDocumentedRetryExecutesOnce(t *testing.T) {
 	check, ctx := checker(t), t.Context()
 	config := cluster.Config{Dir: t.TempDir(), Address: "127.0.0.1:0", InsecurePlainText: true}
 
-	var server struct{ *cluster.Server } // set below, before the first command is submitted
-	sessions, err := rsm.New(&server, rsm.Config{Machine: &sequence{}})
+	server, sessions, err := cluster.OpenRSM(config, rsm.Config{Machine: &sequence{}})
 	check(err)
-	server.Server, err = cluster.Open(config, sessions)
-	check(err)
-	defer server.Close()
+	defer func() { check(server.Close()) }()
 
 	check(server.Init(ctx))
 
@@ -269,4 +272,89 @@ func TestDocumentedTimeoutNamesItsCause(t *testing.T) {
 	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), raft.ErrNotAdmitted.Error()) {
 		t.Errorf("a server without a cluster returns %v", err)
 	}
+}
+
+type command struct {
+	Op     string
+	Amount int
+	Term   uint64 // of the leader whose job has proposed it, or 0
+}
+
+var errDeposed = errors.New("the command comes from an earlier leader")
+
+// stock has the lines of Apply that docs/service.md shows.
+type stock struct {
+	echo
+	count int
+}
+
+func (s *stock) Apply(entry raft.Entry) any {
+	var c command
+	decoder := json.NewDecoder(bytes.NewReader(entry.Command))
+	decoder.DisallowUnknownFields() // a new field makes a new command too
+	if err := decoder.Decode(&c); err != nil {
+		log.Panicf("entry %d: %v: upgrade this server", entry.Index, err)
+	}
+	if c.Term != 0 && c.Term != entry.Term {
+		return errDeposed
+	}
+	switch c.Op {
+	case "add":
+		s.count += c.Amount
+	default:
+		log.Panicf("entry %d has the unknown command %q: upgrade this server", entry.Index, c.Op)
+	}
+	return s.count
+}
+
+func TestDocumentedApplyStopsAtAnUnknownCommand(t *testing.T) {
+	for _, unknown := range []string{`{"Op":"double"}`, `{"Op":"add","Amount":1,"Times":2}`} {
+		s := &stock{}
+		func() {
+			defer func() {
+				if recover() == nil || s.count != 0 {
+					t.Errorf("%s was applied", unknown)
+				}
+			}()
+			s.Apply(raft.Entry{Command: []byte(unknown)})
+		}()
+	}
+}
+
+// delayedNode runs a function before each proposal.
+type delayedNode struct {
+	*raft.Node
+	before func()
+}
+
+func (n delayedNode) Propose(ctx context.Context, command []byte) (raft.Result, error) {
+	n.before()
+	return n.Node.Propose(ctx, command)
+}
+
+// docs/service.md shows the body of this function.
+func runJob(ctx context.Context, server delayedNode) (result raft.Result, err error) {
+	if state := server.State(); state.Role == raft.Leader {
+		encoded, _ := json.Marshal(command{Op: "add", Amount: 1, Term: state.Term})
+		result, err = server.Propose(ctx, encoded)
+	}
+	return result, err
+}
+
+func TestDocumentedJobOfADeposedLeaderHasNoEffect(t *testing.T) {
+	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
+		c.New = func(config raft.Config) (*raft.Node, error) {
+			config.ForwardProposals = true
+			return raft.New(config, &stock{}, c.Stores[config.ID], c.Network.Endpoint(config.ID))
+		}
+		c.StartAll()
+		leader := c.Leader()
+		if result, err := runJob(c.Context(), delayedNode{leader, func() {}}); result.Value != 1 {
+			c.Errorf("the leader gets %v, %v", result.Value, err)
+		}
+		depose := func() { checker(c.T)(leader.TransferLeadership(c.Context(), leader.State().ID%3+1)) }
+		if result, err := runJob(c.Context(), delayedNode{leader, depose}); result.Value != errDeposed {
+			c.Errorf("the deposed leader gets %v, %v", result.Value, err)
+		}
+	})
 }

@@ -20,6 +20,9 @@ type FSM interface {
 	// index that DurableIndex returned. All servers apply the same entries in the same order, so
 	// Apply must depend only on the state and the entry. If a Propose call on this server is waiting
 	// for the entry, it returns Apply's result.
+	//
+	// Apply must panic at a command that this version of the service does not know. Servers of a later
+	// version execute it, so skipping it would leave this server with a different state.
 	Apply(entry Entry) any
 	// Restore replaces the whole state with a snapshot. The node calls it at startup, and when this
 	// server is so far behind that the leader no longer has the entries that it needs. An error
@@ -38,9 +41,9 @@ type BatchFSM interface {
 	// A batch is at most about 1 MiB, unless a single entry is larger. Its indexes may have gaps,
 	// because entries without a command, such as a leader's no-op, are left out.
 	//
-	// Returning an error stops the node with ErrApply. Do so only for a local fault, such as a full
-	// disk. Report an invalid command in that command's result instead: every server gets the same
-	// command, so an error would stop them all.
+	// Returning an error stops the node with ErrApply. Do so for a local fault, such as a full disk,
+	// and for a command that this version of the service does not know. If every version rejects a
+	// command, report that in the command's result instead, because an error would stop all servers.
 	ApplyBatch(entries []Entry) (results []any, err error)
 }
 

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,7 +21,10 @@ var (
 	indexKey     = []byte("index")
 )
 
-// counters is the state machine. A command is the name of a counter to increment.
+// A command is the name of a counter. The commands that later versions add will have this prefix.
+const reserved = "\x00op:"
+
+// counters is the state machine.
 type counters struct {
 	path string
 	mu   sync.RWMutex // Restore replaces db while the HTTP handlers read it
@@ -65,11 +69,14 @@ func put(tx *bbolt.Tx, bucket, key []byte, value uint64) error {
 	return b.Put(key, binary.AppendUvarint(nil, value))
 }
 
-// ApplyBatch stores the counters and the index in one transaction. An invalid command is an error
-// in its result: returning it would stop every server.
+// ApplyBatch stores the counters and the index in one transaction. A name that every version rejects
+// gets an error as its result. An unknown command stops the server, because later versions execute it.
 func (c *counters) ApplyBatch(entries []raft.Entry) (results []any, err error) {
 	err = c.db.Update(func(tx *bbolt.Tx) error {
 		for _, entry := range entries {
+			if strings.HasPrefix(string(entry.Command), reserved) {
+				return fmt.Errorf("entry %d has an unknown command: upgrade this server", entry.Index)
+			}
 			if len(entry.Command) == 0 || len(entry.Command) > bbolt.MaxKeySize {
 				results = append(results, fmt.Errorf("a name must have 1 to %d bytes", bbolt.MaxKeySize))
 				continue

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 )
 
@@ -22,4 +23,16 @@ func TestCountersSurviveFaults(t *testing.T) {
 		Command:  func(random *rand.Rand) []byte { return fmt.Append(nil, "name", random.IntN(20)) },
 		Duration: 2 * time.Minute, // every command syncs a real file on each server
 	})
+}
+
+func TestUnknownCommandFailsItsBatchAndStoresNothing(t *testing.T) {
+	c := &counters{path: t.TempDir() + "/state.db"}
+	if err := c.open(); err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	_, applyErr := c.ApplyBatch([]raft.Entry{{Index: 1, Command: []byte("visits")}, {Index: 2, Command: []byte(reserved + "reset")}})
+	if index, err := c.DurableIndex(); applyErr == nil || index != 0 || err != nil {
+		t.Errorf("ApplyBatch returned %v, and the index is %d: %v", applyErr, index, err)
+	}
 }

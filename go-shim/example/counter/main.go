@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -26,7 +27,13 @@ type counters struct {
 	values map[string]int
 }
 
+// A command is the name of a counter. The commands that later versions add will have this prefix.
+const reserved = "\x00op:"
+
 func (c *counters) Apply(entry raft.Entry) any {
+	if strings.HasPrefix(string(entry.Command), reserved) {
+		log.Panicf("entry %d has an unknown command: upgrade this server", entry.Index)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.values[string(entry.Command)]++
@@ -57,6 +64,10 @@ func main() {
 		reply(w, "initialized", server.Init(r.Context()))
 	})
 	http.HandleFunc("POST /{name}", func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.PathValue("name"), reserved) {
+			http.Error(w, "this name is reserved", http.StatusBadRequest)
+			return
+		}
 		result, err := server.Propose(r.Context(), []byte(r.PathValue("name")))
 		reply(w, result.Value, err)
 	})

@@ -111,3 +111,12 @@ func TestSnapshotReplacesTheCounters(t *testing.T) {
 		t.Errorf("%v, %v", target.values, err)
 	}
 }
+
+func TestUnknownCommandStopsTheServer(t *testing.T) {
+	defer func() {
+		if cause := fmt.Sprint(recover()); !strings.Contains(cause, "upgrade this server") {
+			t.Errorf("Apply ended with %s", cause)
+		}
+	}()
+	(&counters{values: map[string]int{}}).Apply(raft.Entry{Command: []byte(reserved + "reset")})
+}
