@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"pontoon.dev/go-shim/raft"
 )
 
 // A rejected command line names its mistake and leaves no data directory.
@@ -78,6 +80,30 @@ func TestCommandLineMistakesAreNamed(t *testing.T) {
 		if _, err := os.Stat(data); err == nil {
 			t.Fatalf("%s has created the directory", args)
 		}
+	}
+}
+
+func TestRoleFlagsReachTheServer(t *testing.T) {
+	listen := free(t)
+	o, err := parseOptions([]string{"-learner", "-avoid-leadership", "-insecure", "-data", t.TempDir(), "-listen", listen, "-peers", listen})
+	if err == nil {
+		err = o.check()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	var config raft.Config
+	o.tune(&config)
+	if !config.AvoidLeadership {
+		t.Error("AvoidLeadership is not set")
+	}
+	s, err := o.openWithPeers(access{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.withPeers.Close()
+	if err := s.withPeers.Init(t.Context()); !strings.Contains(fmt.Sprint(err), "learner option") {
+		t.Errorf("Init returned %v", err)
 	}
 }
 
