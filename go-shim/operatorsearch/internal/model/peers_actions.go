@@ -99,6 +99,7 @@ func (w *peersWorld) remove(s step) {
 	}
 	c, id := at.dir.cluster, h.dir.owner
 	isRoutine := s.Hurry == 0 && w.isSettled && c != nil && w.isFaultless(c) && len(c.members) > 1 && hasID(c.members, id) && hasID(c.members, at.id) && h.dir.cluster == c
+	isRoutine = isRoutine && !slices.Equal(voters(c.members), []uint64{id}) // replicas cannot remain alone
 	isListed := func(s *server) bool {
 		return s.dir.cluster == c && s.host != h && hasID(c.members, s.id) && hasID(s.members(), id)
 	}
