@@ -12,7 +12,7 @@ import (
 // the leader remembers its attempts, and waits much longer after each one that has failed.
 
 const (
-	acceptedTimeouts  = 30 // a voter that leads this many election timeouts after an offer has accepted it
+	acceptedTimeouts  = 30 // a voter that leads one term for this many election timeouts has accepted its offer
 	offerWaitTimeouts = 5  // the wait after the first offer
 	offerWaitFactor   = 10
 	offerWaitMax      = 5000 // in election timeouts
@@ -81,9 +81,17 @@ func (r *replica) forgetOffersAfterFailover() {
 	}
 }
 
+// noteFollowed records since when this follower has had its leader.
+func (r *replica) noteFollowed() {
+	if t := &r.takeover; r.state.HasLeader && r.events.leader != t.followed {
+		t.followed, t.followedSince = r.events.leader, r.timer.elapsed
+	}
+}
+
 func (r *replica) forgetAcceptedOffer() {
-	o, isOffered := r.takeover.offers[r.state.Leader]
-	if isOffered && r.state.HasLeader && r.timer.elapsed-o.at >= acceptedTimeouts*r.electionTimeout {
-		delete(r.takeover.offers, r.state.Leader)
+	t := &r.takeover
+	isStillLeading := r.state.HasLeader && r.events.leader == t.followed
+	if isStillLeading && r.timer.elapsed-t.followedSince >= acceptedTimeouts*r.electionTimeout {
+		delete(t.offers, t.followed.id)
 	}
 }

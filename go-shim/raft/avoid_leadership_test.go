@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -135,11 +136,11 @@ func TestVoterWhoseLinkKeepsFailingGetsFewOffers(t *testing.T) {
 	runAvoiding(t, 3, 2, func(c *bulk) {
 		for i := range 100 {
 			c.Network.Isolate(1, i%2 == 0)
-			if i < 50 {
-				time.Sleep(5 * time.Second)
-			} else {
-				c.expectNoElectionFor(5 * time.Second)
-			}
+			time.Sleep(5 * time.Second)
+		}
+		// Each of the two other servers waits 1,000 s after its own third offer.
+		if offers := strings.Count(c.Logs(), "this leader avoids leadership"); offers < 3 || offers > 6 {
+			c.Errorf("the link returned 50 times, and there were %d offers, want 3 to 6", offers)
 		}
 	})
 }

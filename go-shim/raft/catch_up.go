@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"cmp"
 	"fmt"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -56,7 +55,7 @@ func (r *replica) followUp() {
 		r.forgetOffersAfterFailover()
 		r.checkTakeover()
 	} else {
-		r.takeover.followed = cmp.Or(r.events.leader, r.takeover.followed)
+		r.noteFollowed()
 		r.startCheckRead()
 	}
 }
