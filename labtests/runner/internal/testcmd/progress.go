@@ -23,17 +23,19 @@ func (s *session) showsBuilds() bool {
 }
 
 // announceBuild begins a phase if Go's cache lacks something that the tests need. go test does not say
-// what it compiles, so this compiles the packages ahead of it, and leaves it the linking and the errors.
+// what it compiles, so this compiles the packages ahead of it, and leaves it the test files and the errors.
 func (s *session) announceBuild(ctx context.Context, meter *progress.Meter) {
-	phase := "labrun: building the tests"
 	if s.goRoot != "" && s.isRuntimeStale(ctx) {
-		phase = FirstVirtualBuild
-	} else if !s.showsBuilds() {
+		meter.Begin(FirstVirtualBuild)
 		return
 	}
-	args := slices.Concat([]string{"list", "-v", "-export", "-test"}, s.flags)
+	if !s.showsBuilds() {
+		return
+	}
+	// Not go list -export, which compiles nothing since Go 1.28.
+	args := slices.Concat([]string{"build", "-v", "-o", os.DevNull}, s.flags, []string{".", "testing"})
 	cmd := gotool.Command(ctx, s.overlay.Dir, s.env, s.goPath, args...)
-	cmd.Stderr = meter.Go(phase, io.Discard)
+	cmd.Stderr = meter.Go("labrun: building the tests", io.Discard)
 	_ = gotool.Run(ctx, cmd)
 }
 
