@@ -114,6 +114,9 @@ const (
 	// HolderDelivers, in a [LineHold], means that the goroutine that holds the lock is blocked in a
 	// send on applyCh.
 	HolderDelivers = "chan send on applyCh"
+	// HolderSpins, in a [LineHold], means that the goroutine that holds the lock runs a loop that
+	// never waits.
+	HolderSpins = "in a busy loop"
 	// HolderWaits, in a [LineWait], means that a goroutine is waiting for a lock that it holds
 	// itself.
 	HolderWaits = "holder"

@@ -79,7 +79,8 @@ func (g *goroutine) isIdle(state string, at *stack) bool {
 		}
 	}
 	here := at.frames[0]
+	polls := state == "select" || state == "sleep" || state == trace.HolderSpins
 	return slices.ContainsFunc(g.receivers, func(receiver frame) bool {
-		return state == "chan receive" && here == receiver || (state == "select" || state == "sleep") && here.function == receiver.function
+		return state == "chan receive" && here == receiver || polls && here.function == receiver.function
 	})
 }

@@ -170,6 +170,11 @@ func (d *dump) find(id uint64) (state string, s *stack) {
 	return "", &stack{}
 }
 
+// isLoopPause reports whether a function is one in which labrun makes a busy loop sleep.
+func isLoopPause(function string) bool {
+	return strings.Contains(function, "clock.(*Loop).") || strings.Contains(function, "clock.Step(")
+}
+
 func parseGoroutine(text string) (state string, s *stack) {
 	s = &stack{}
 	text, _, _ = strings.Cut(text, "\ncreated by ")
@@ -188,6 +193,8 @@ func parseGoroutine(text string) (state string, s *stack) {
 			state = trace.HolderInRPC
 		} else if len(s.frames) == 0 && strings.Contains(rows[i-1], "clock.Point(") {
 			state = "delayed by labrun"
+		} else if len(s.frames) == 0 && isLoopPause(rows[i-1]) {
+			state = trace.HolderSpins
 		}
 		_, _ = fmt.Sscan(place[colon+1:], &line) // the runtime prints a number
 		s.add(rows[i-1][:arguments], place[1:colon], line)

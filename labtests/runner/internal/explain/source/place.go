@@ -119,6 +119,7 @@ func describeWait(state string) string { return cmp.Or(blockedStates[state], "is
 var blockedStates = map[string]string{
 	trace.HolderDelivers: "is blocked in a send on applyCh",
 	trace.HolderInRPC:    "waits for an RPC",
+	trace.HolderSpins:    "runs a loop without waiting",
 	"chan send":          "is blocked in a send on a channel",
 	"chan receive":       "is blocked in a receive from a channel",
 }
