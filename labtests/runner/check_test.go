@@ -96,7 +96,8 @@ func TestCheckPassesPontoon(t *testing.T) {
 func TestCheckRejectsAnotherMake(t *testing.T) {
 	t.Parallel()
 	l := textbookLab(t, 2023, "", "")
-	l.editRaft("api.go", "applyCh chan ApplyMsg) *Raft", "applyCh chan ApplyMsg, more ...int) *Raft")
+	l.editRaft("api.go", "applyCh chan ApplyMsg) *Raft", "applyCh chan ApplyMsg, more int) *Raft")
+	l.editRaft("config.go", "persister, applyCh)", "persister, applyCh, 0)")
 	code, out, words := l.check()
 	if code != cli.ExitUsage || out != "" || !strings.Contains(words, "\nlabrun: cannot run the scenarios: Make must take the lab's peers") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)

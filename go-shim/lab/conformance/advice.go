@@ -11,8 +11,10 @@ var (
 	timerResets = &rig.Rule{ID: "timer-resets", Source: "Figure 2, followers", Guide: "timers", Advice: true,
 		Text: "Only a granted vote or a request of the current leader resets the election timer. Other resets delay elections."}
 	timerRestarts = &rig.Rule{ID: "timer-restarts", Source: "Figures 2 and 13", Guide: "timers", Advice: true,
-		Text: "A granted vote and every request of the current leader, including a snapshot, reset the election timer. " +
+		Text: "A new election, a granted vote and every request of the current leader, including a snapshot, reset the election timer. " +
 			"Otherwise a server deposes a working leader."}
+	sendsWithoutReply = &rig.Rule{ID: "sends-without-reply", Source: "§5.2", Guide: "timers", Advice: true,
+		Text: "A leader sends the next heartbeat without waiting for the last reply. The lab's unreliable network delays replies for seconds."}
 	stepsDownOnReply = &rig.Rule{ID: "steps-down-on-reply", Source: "§5.1", Advice: true,
 		Text: "A rejection carries the higher term, and makes a deposed leader step down."}
 	keepsOwnVote = &rig.Rule{ID: "keeps-own-vote", Source: "§5.2, Figure 2", Guide: "votes", Advice: true,
@@ -107,6 +109,22 @@ func voteAfterSteppingDown(c *rig.Cluster) {
 		"%v won term %d with the vote of %v, which had already voted for itself in that term.", voter, term, loser)
 }
 
+func slowReply(c *rig.Cluster) {
+	const delay = 2 * time.Second
+	elected(c, c.Servers...)
+	leader, followers := steady(c, c.Servers...)
+	slow, term := followers[0], leader.Term
+	c.Test("One reply of %v to the leader, %v, is delayed for %v. The requests of %[1]v are lost.", slow, leader, delay)
+	c.Connect(leader, followers[1])
+	c.Link(leader, slow, rig.Pass, rig.Hold)
+	c.Require(c.Within(time.Second, func() bool { return len(c.Held(leader, slow)) > 0 }), noHeartbeat)
+	c.Link(leader, slow, rig.Pass, rig.Pass)
+	before := len(c.Requests(leader, slow))
+	hasSent := c.Within(delay, func() bool { return len(c.Requests(leader, slow)) > before })
+	c.Require(leader.Leads && leader.Term == term, leaderChanged)
+	c.Expect(hasSent, "%v sent %v no request for %v, while it waited for one reply.", leader, slow, delay)
+}
+
 func idleRequests(c *rig.Cluster) {
 	elected(c, c.Servers...)
 	expectFewRequests(c)
@@ -135,7 +153,8 @@ func expectFewRequests(c *rig.Cluster) {
 }
 
 func killedServer(c *rig.Cluster) {
-	elected(c, c.Servers...)
+	leader, _ := elected(c, c.Servers...)
+	c.RequireKill(leader)
 	c.Test("Kill is called on all servers.")
 	c.Crash(c.Servers...)
 	c.Sleep(3 * time.Second)
@@ -154,20 +173,45 @@ func deniedVotes(c *rig.Cluster) {
 	c.Require(c.Within(timerLimit, func() bool { return behind.Term > term+1 }), needsTerms)
 	c.Within(time.Minute, func() bool { return behind.Term > term+elections })
 	c.Require(behind.Term > term+elections && leads(leader, voter), leaderChanged)
-	pause := time.Since(begin) / elections / 4
+	interval, timeout := time.Since(begin)/elections, followerTimeout(c, leader, behind)
+	pause := interval / 4
 	requests := slices.DeleteFunc(slices.Clone(c.Requests(behind, voter)), func(r *rig.Request) bool { return r.Term <= voter.Term })
 	requests = slices.CompactFunc(requests, func(a, b *rig.Request) bool { return a.Term == b.Term })
 	c.Require(len(requests) >= elections-2, "a candidate waited for one reply before its next request")
+	if retry := requests[len(requests)-1].Sent.Sub(requests[0].Sent) / time.Duration(len(requests)-1); retry < timeout/5 {
+		c.Test("%v stays isolated, and holds one election after another.", behind)
+		c.Fail(timerRestarts, rig.Facts{}, "As a candidate, %v began a new term every %v. As a follower, it had waited %v for its leader.",
+			behind, retry.Round(time.Millisecond), timeout.Round(time.Millisecond))
+		return
+	}
 
 	c.Test("%v is isolated, but every %v it receives a delayed vote request of %v, which it must deny.", voter, pause.Round(time.Millisecond), behind)
 	c.IsolateAll()
 	since := time.Now()
 	c.Eventually(func() bool {
-		return slices.ContainsFunc(requests, func(r *rig.Request) bool {
+		hasCampaigned := slices.ContainsFunc(requests, func(r *rig.Request) bool {
 			c.Repeat(r)
 			return c.Within(pause, func() bool { return voter.LastSent.After(since) })
 		})
+		c.AppliesIf(hasCampaigned || time.Since(since) > 3*timeout, "the vote requests did not outlast a follower's election timeout")
+		return hasCampaigned
 	}, "%v kept denying vote requests, and started no election of its own", voter)
+}
+
+// followerTimeout returns how long after the leader's last request an isolated follower sent a request in a later term.
+func followerTimeout(c *rig.Cluster, leader, follower *rig.Server) time.Duration {
+	var contact time.Time
+	for _, r := range c.Requests(leader, follower) {
+		if r.Handled {
+			contact = r.Sent
+		}
+	}
+	for _, r := range c.Requests(follower, leader) {
+		if r.Term > leader.Term {
+			return r.Sent.Sub(contact)
+		}
+	}
+	return 0
 }
 
 func heartbeatSize(c *rig.Cluster) {

@@ -49,7 +49,7 @@ func (s *Scenario) NeedsKill() bool { return s.Rule == stopsAfterKill }
 
 // Scenarios lists all scenarios that test a rule, ordered by the part of the lab. Within a part
 // they go from basic to subtle.
-var Scenarios = byPart(slices.Concat(singles, laterSingles, sweeps, laterSweeps))
+var Scenarios = byPart(slices.Concat(singles, laterSingles, lastSingles, sweeps, laterSweeps))
 
 func byPart(all []*Scenario) []*Scenario {
 	slices.SortStableFunc(all, func(a, b *Scenario) int { return cmp.Compare(a.Part, b.Part) })
@@ -58,7 +58,7 @@ func byPart(all []*Scenario) []*Scenario {
 
 // Slots lists the probes, the scenarios and the random schedules in the order of their slots of virtual time. A slot is a part of the
 // seed, so a new scenario goes to the end, and the replay commands of the others keep their meaning.
-var Slots = slices.Concat(Probes, singles, sweeps, laterSingles, laterSweeps, Schedules)
+var Slots = slices.Concat(Probes, singles, sweeps, laterSingles, laterSweeps, Schedules, lastSingles)
 
 // singles each try one position.
 var singles = slices.Concat(
@@ -93,6 +93,9 @@ var laterSweeps = slices.Concat(
 	in(Log, []experiment{{"old-entry-on-most-followers", commitsOwnTerm, 5, figure8}}),
 	in(Snapshots, installSweeps, applierSweeps),
 )
+
+// lastSingles have the slots after the random schedules.
+var lastSingles = in(Elections, []experiment{{"slow-reply", sendsWithoutReply, 3, slowReply}})
 
 // IsSweep reports whether the scenario is a part of a sweep. Those are long, so they also meet bugs of other rules.
 func (s *Scenario) IsSweep() bool {

@@ -99,20 +99,33 @@ func crashAtInstall(c *rig.Cluster) {
 	if c.Lab.CondInstall { // these labs have Raft wait for the service, after its reply
 		c.Test("%v starts with an empty log, and crashes after its service has received the snapshot.", empty)
 		c.Boot(empty)
-		c.Require(c.Within(commitLimit, func() bool { return empty.Installed > 0 }), "no snapshot was installed")
-		c.Sleep(instant)
-		c.Crash(empty)
+		crashAfterDelivery(c, empty)
 	} else {
 		c.Test("%v starts with an empty log, and crashes right after its reply to the first request that is large enough for the snapshot.", empty)
-		empty.CrashAtReply = func(r *rig.Request) bool { return r.Size >= rig.SnapshotSize && r.Term >= empty.Term }
+		hasReplied := false
+		empty.CrashAtReply = func(r *rig.Request) bool {
+			isSnapshot := r.Size >= rig.SnapshotSize && r.Term >= empty.Term
+			hasReplied = hasReplied || isSnapshot
+			return isSnapshot && r.MayBeAcknowledged()
+		}
 		c.Boot(empty)
-		c.Require(c.Within(commitLimit, func() bool { return !empty.Up() }), noSnapshot)
+		c.Require(c.Within(commitLimit, func() bool { return hasReplied }), noSnapshot)
 		empty.CrashAtReply = nil
+		if empty.Up() {
+			c.Step("That reply has no term and may acknowledge nothing, so %v crashes only after its service has the snapshot.", empty)
+			crashAfterDelivery(c, empty)
+		}
 	}
 	expectSaved(c, index, empty)
 	c.Step("%v restarts, and the cluster is given a new command.", empty)
 	c.Boot(empty)
 	expectAgreement(c, c.Servers...)
+}
+
+func crashAfterDelivery(c *rig.Cluster, s *rig.Server) {
+	c.Require(c.Within(commitLimit, func() bool { return s.Installed > 0 }), "no snapshot was installed")
+	c.Sleep(instant)
+	c.Crash(s)
 }
 
 // entriesAfterConflictingSnapshot sends a snapshot that ends within the stale entries.

@@ -34,6 +34,7 @@ func probeLog(c *rig.Cluster) {
 }
 
 func probePersistence(c *rig.Cluster) {
+	c.RequirePersister()
 	saved := func() bool {
 		return slices.ContainsFunc(c.Servers, func(s *rig.Server) bool { return len(s.SavedState()) > 0 })
 	}
@@ -48,7 +49,9 @@ func probePersistence(c *rig.Cluster) {
 }
 
 func probeSnapshots(c *rig.Cluster) {
+	c.RequirePersister()
 	leader, current, behind, last := lagging(c, 3)
+	c.RequireSnapshots(leader)
 	size := len(leader.SavedState())
 	isCompacted := func() bool { return leader.SavedSnapshot() > 0 || len(leader.SavedState()) < size }
 	c.Test("%v and %v take a snapshot, and %v is connected again.", leader, current, behind)

@@ -18,6 +18,28 @@ func (r *Request) TermField() (term int, known bool) {
 	return 0, false
 }
 
+// MayBeAcknowledged reports whether the reply to a handled request can be the paper's, which has a term. A Raft
+// that acknowledges in an RPC of its own replies without one.
+func (r *Request) MayBeAcknowledged() bool { return r.hasNumberInReply }
+
+// hasNumber reports whether a value may hold a number other than 0. It does not look into encoded bytes.
+func hasNumber(v reflect.Value) bool {
+	switch v.Kind() {
+	case reflect.Invalid, reflect.Bool:
+		return false
+	case reflect.Pointer, reflect.Interface:
+		return hasNumber(v.Elem())
+	case reflect.Struct:
+		for i := range v.NumField() {
+			if v.Type().Field(i).IsExported() && hasNumber(v.Field(i)) {
+				return true
+			}
+		}
+		return false
+	}
+	return !v.IsZero()
+}
+
 // Reply is what the handler of an RPC replied.
 type Reply struct{ value any }
 

@@ -28,44 +28,52 @@ type Process struct {
 	Kill func()
 }
 
-// raft is the part of the interface that all years have.
-type raft interface {
-	GetState() (int, bool)
-	Start(command any) (int, int, bool)
-}
-
-type snapshotter interface{ Snapshot(index int, data []byte) }
-
-type condInstaller interface {
-	CondInstallSnapshot(term, index int, data []byte) bool
-}
-
-// constructor is Make with the types of its parameters.
+// constructor is Make with the types of its parameters, which may have any order.
 type constructor struct {
-	make                      reflect.Value
-	peers, persister, message reflect.Type
+	make               reflect.Value
+	peers, me, message reflect.Type
+	persister          reflect.Type // nil if the lab has none
 }
 
 func newConstructor(function any) (*constructor, error) {
 	t := reflect.TypeOf(function)
-	pointsToStruct := func(t reflect.Type) bool { return t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct }
-	if t.Kind() != reflect.Func || t.NumIn() != 4 || t.NumOut() != 1 ||
-		t.In(0).Kind() != reflect.Slice || !pointsToStruct(t.In(0).Elem()) || t.In(0).Elem().Elem().Name() != "ClientEnd" ||
-		t.In(1).Kind() != reflect.Int || !pointsToStruct(t.In(2)) ||
-		t.In(3).Kind() != reflect.Chan || t.In(3).Elem().Kind() != reflect.Struct {
-		return nil, fmt.Errorf("Make must take the lab's peers, me, persister and applyCh, but it is a %v", t)
+	m := &constructor{make: reflect.ValueOf(function)}
+	if t.Kind() != reflect.Func || t.NumOut() == 0 || !m.readParameters(t) {
+		return nil, fmt.Errorf("Make must take the lab's peers, me, persister (if the lab has one) and applyCh, but it is a %v", t)
 	}
-	if !t.Out(0).Implements(reflect.TypeFor[raft]()) {
-		return nil, fmt.Errorf("Make returns a %v, which does not have the lab's methods GetState and Start", t.Out(0))
-	}
-	m := &constructor{reflect.ValueOf(function), t.In(0), t.In(2), t.In(3).Elem()}
-	if empty := m.newPersister(); !empty.copier().IsValid() || !m.persister.Implements(reflect.TypeFor[stateReader]()) {
+	if m.persister != nil && (!m.newPersister().copier().IsValid() || !m.persister.Implements(reflect.TypeFor[stateReader]())) {
 		return nil, fmt.Errorf("%v does not have the lab's methods ReadRaftState and Copy", m.persister)
 	}
-	if message := reflect.Zero(m.message); field(message, "Command").Kind() != reflect.Interface || !field(message, "CommandIndex", "Index").CanInt() {
+	message := reflect.Zero(m.message)
+	if index := field(message, "CommandIndex", "Index"); field(message, "Command").Kind() != reflect.Interface || !(index.CanInt() || index.CanUint()) {
 		return nil, fmt.Errorf("%v does not have the lab's fields Command and CommandIndex", m.message)
 	}
 	return m, nil
+}
+
+// readParameters reports whether the cluster has a value for each parameter that Make requires.
+func (m *constructor) readParameters(function reflect.Type) bool {
+	pointsToStruct := func(t reflect.Type) bool { return t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct }
+	for i := range requiredParameters(function) {
+		switch t := function.In(i); {
+		case m.peers == nil && t.Kind() == reflect.Slice && pointsToStruct(t.Elem()) && t.Elem().Elem().Name() == "ClientEnd":
+			m.peers = t
+		case m.me == nil && isInteger(t):
+			m.me = t
+		case m.persister == nil && pointsToStruct(t):
+			m.persister = t
+		case m.message == nil && t.Kind() == reflect.Chan && t.Elem().Kind() == reflect.Struct:
+			m.message = t.Elem()
+		default:
+			return false
+		}
+	}
+	return m.peers != nil && m.me != nil && m.message != nil
+}
+
+// RequirePersister ends the scenario as [Cluster.AppliesIf] does if Make takes no persister.
+func (c *Cluster) RequirePersister() {
+	c.AppliesIf(c.constructor.persister != nil, "this lab has no persister, so the crashes are left out")
 }
 
 // newEnds returns the peers of a server. They belong to no labrpc network: their calls reach
@@ -83,12 +91,35 @@ func (m *constructor) newApplyCh() reflect.Value {
 	return reflect.MakeChan(reflect.ChanOf(reflect.BothDir, m.message), 0)
 }
 
-func (m *constructor) newPersister() persister { return persister{reflect.New(m.persister.Elem())} }
-
-func (m *constructor) call(ends reflect.Value, me int, p persister, applyCh reflect.Value) raft {
-	id := reflect.ValueOf(me).Convert(m.make.Type().In(1))
-	return m.make.Call([]reflect.Value{ends, id, p.value, applyCh})[0].Interface().(raft)
+func (m *constructor) newPersister() persister {
+	if m.persister == nil {
+		return persister{reflect.ValueOf(noPersister{})}
+	}
+	return persister{reflect.New(m.persister.Elem())}
 }
+
+func (m *constructor) call(ends reflect.Value, me int, p persister, applyCh reflect.Value) (*raft, error) {
+	args := make([]reflect.Value, requiredParameters(m.make.Type()))
+	for i := range args {
+		switch m.make.Type().In(i) {
+		case m.peers:
+			args[i] = ends
+		case m.me:
+			args[i] = reflect.ValueOf(me).Convert(m.me)
+		case m.persister:
+			args[i] = p.value
+		default:
+			args[i] = applyCh
+		}
+	}
+	return bindRaft(m.make.Call(args)[0].Interface(), me)
+}
+
+// noPersister is the always empty persister of a lab that has none.
+type noPersister struct{}
+
+func (p noPersister) Copy() noPersister   { return p }
+func (noPersister) ReadRaftState() []byte { return nil }
 
 // persister is the lab's *Persister.
 type persister struct{ value reflect.Value }
@@ -126,6 +157,8 @@ func readApplyMsg(message reflect.Value, year int) applyMsg {
 	number := func(names ...string) int {
 		if f := field(message, names...); f.CanInt() {
 			return int(f.Int())
+		} else if f.CanUint() {
+			return int(f.Uint())
 		}
 		return 0
 	}

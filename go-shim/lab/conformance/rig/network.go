@@ -40,6 +40,8 @@ type Request struct {
 	gate   chan bool // not nil while the request or its reply is held
 
 	holdReply bool // whatever its link does with replies
+
+	hasNumberInReply bool
 }
 
 // way is the direction of requests. Their replies belong to the same way.

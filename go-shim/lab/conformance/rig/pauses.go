@@ -86,7 +86,7 @@ func (in *incarnation) isPaused() bool {
 // Locking tells the cluster that the calling goroutine is about to take a lock of a Raft, which is a pointer.
 func (c *Cluster) Locking(raft any) {
 	p := c.pause.Load()
-	if p == nil || p.sends || raft != any(p.of.raft) {
+	if p == nil || p.sends || p.of.raft == nil || raft != p.of.raft.value {
 		return
 	}
 	var stack callStack

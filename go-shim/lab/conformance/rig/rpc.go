@@ -163,7 +163,7 @@ func (c *Cluster) dispatch(receiver *incarnation, r *Request) any {
 	if receiver.crashed() {
 		return nil
 	}
-	handler, args, err := c.resolve(receiver.raft, r)
+	handler, args, err := c.resolve(receiver.raft.value, r)
 	if err != nil {
 		c.violate(validRPC, Facts{}, "%v called %s, but %v.", r.From, r.method, err)
 		return nil
@@ -176,6 +176,7 @@ func (c *Cluster) dispatch(receiver *incarnation, r *Request) any {
 		return nil
 	}
 	r.Handled, receiver.lastCall = true, "the handler "+r.method
+	r.hasNumberInReply = hasNumber(reply)
 	if receiver.CrashAtReply != nil && receiver.CrashAtReply(r) {
 		c.Crash(r.To)
 	}
@@ -189,7 +190,7 @@ func (c *Cluster) dispatch(receiver *incarnation, r *Request) any {
 }
 
 // resolve returns the handler of a request, and a copy of the arguments for it.
-func (c *Cluster) resolve(receiver raft, r *Request) (handler, args reflect.Value, err error) {
+func (c *Cluster) resolve(receiver any, r *Request) (handler, args reflect.Value, err error) {
 	service, name, _ := strings.Cut(r.method, ".")
 	handler = reflect.ValueOf(receiver).MethodByName(name)
 	if own := reflect.Indirect(reflect.ValueOf(receiver)).Type().Name(); service != own {

@@ -52,7 +52,7 @@ type Server struct {
 // incarnation is a server from one call of Make to its crash.
 type incarnation struct {
 	*Server
-	raft     raft          // nil until Make returns
+	raft     *raft         // nil until Make returns
 	made     chan struct{} // closed then
 	down     chan struct{} // closed at the crash
 	process  *Process      // nil if the lab has Kill
@@ -103,8 +103,13 @@ func (c *Cluster) boot(s *Server) {
 			c.unlocked(func() { process = c.Lab.NewProcess() })
 			in.process = &process
 		}
-		var made raft
-		in.call("Make", func() { made = c.constructor.call(peers, s.ID, saved, applyCh) })
+		var made *raft
+		var err error
+		in.call("Make", func() { made, err = c.constructor.call(peers, s.ID, saved, applyCh) })
+		if err != nil {
+			c.end(Unusable, err.Error())
+			return
+		}
 		in.raft = made
 		close(in.made)
 		if !c.started {
@@ -131,14 +136,14 @@ func (c *Cluster) Crash(servers ...*Server) {
 		in := s.current
 		s.current, s.Leads, s.persister = nil, false, s.persister.copy()
 		close(in.down)
-		c.tracer.Crashed(s.ID, in.raft)
+		c.tracer.Crashed(s.ID, in.raft.value)
 		// A Raft that ignores Kill runs on, but reaches no other server and only a discarded persister.
 		if in.process != nil {
 			go in.process.Kill()
 		}
-		_, isLibrary := in.raft.(library)
-		if killer, ok := in.raft.(interface{ Kill() }); ok && (in.process == nil || isLibrary) {
-			go killer.Kill()
+		_, isLibrary := in.raft.value.(library)
+		if in.raft.kill != nil && (in.process == nil || isLibrary) {
+			go in.raft.kill()
 		}
 	}
 }
@@ -215,7 +220,7 @@ func (in *incarnation) monitor() {
 		var leads bool
 		waiting := in.observed
 		in.observed = nil
-		in.call("GetState", func() { term, leads = in.raft.GetState() })
+		in.call("GetState", func() { term, leads = in.raft.getState() })
 		if !in.crashed() {
 			in.setState(term, leads)
 		}

@@ -77,7 +77,7 @@ func (c *Cluster) start(s *Server, size int) *Command {
 	c.spawn(func() {
 		var index, term int
 		var accepted bool
-		in.call("Start", func() { index, term, accepted = in.raft.Start(cmd.Value) })
+		in.call("Start", func() { index, term, accepted = in.raft.start(cmd.Value) })
 		cmd.Returned, cmd.Index, cmd.Term, cmd.Accepted = true, index, term, accepted
 		in.lastCall = fmt.Sprintf("Start, with the result (%d, %d, %v)", index, term, accepted)
 		c.checkIndex(cmd, cmd.AppliedBy, cmd.appliedAt)
@@ -196,8 +196,8 @@ func (in *incarnation) apply(m applyMsg) bool {
 func (in *incarnation) install(m applyMsg) {
 	c, accepted := in.c, true
 	c.unlocked(func() { <-in.made })
-	if installer, ok := in.raft.(condInstaller); ok && c.Lab.CondInstall {
-		in.call("CondInstallSnapshot", func() { accepted = installer.CondInstallSnapshot(m.term, m.index, m.data) })
+	if in.raft.condInstall != nil && c.Lab.CondInstall {
+		in.call("CondInstallSnapshot", func() { accepted = in.raft.condInstall(m.term, m.index, m.data) })
 	}
 	if !accepted || in.crashed() {
 		return
@@ -279,9 +279,11 @@ func (in *incarnation) serially(calls func()) {
 func (in *incarnation) snapshot(index int) {
 	in.c.unlocked(func() { <-in.made })
 	in.compacted = max(in.compacted, index)
-	if raft, ok := in.raft.(snapshotter); ok {
-		in.call("Snapshot", func() { raft.Snapshot(index, newSnapshot(index)) })
+	if in.raft.snapshot == nil {
+		in.c.end(Unreached, in.raft.cannotCall("Snapshot").Error())
+		return
 	}
+	in.call("Snapshot", func() { in.raft.snapshot(index, newSnapshot(index)) })
 }
 
 // SavedSnapshot returns the index of the snapshot in the server's persister, or 0.

@@ -25,6 +25,10 @@ func (e *experiment) summary() string {
 	}
 	faults := len(slices.DeleteFunc(slices.Clone(e.findings), func(f *Finding) bool { return f.advice }))
 	missing := slices.IndexFunc(e.parts, func(p PartRecord) bool { return p.Status == unwritten })
+	unchecked := slices.IndexFunc(e.parts, func(p PartRecord) bool { return p.Status == unsupported })
+	if missing < 0 && faults == 0 {
+		missing = unchecked
+	}
 	extent := fmt.Sprintf("%d of %s", e.tested, plural(e.planned, "scenario"))
 	switch {
 	case missing >= 0:

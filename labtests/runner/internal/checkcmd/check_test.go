@@ -89,6 +89,11 @@ func TestReports(t *testing.T) {
 		{"snapshot-overtakes", "-run behind-commands|snapshot-call", 1, false, `tests: snapshot-in-order: .* also in: outdated-snapshot-call`},
 		// An empty reply is not a denied vote.
 		{"one-way-votes", "-run vote-request-terms$", 0, true, `1 of 1 scenario passed`},
+		// Nor is a reply without a term an acknowledgement, but the snapshot must still be saved.
+		{"one-way-snapshots", "-run ^crash-at-install", 0, true, `1 of 1 scenario passed`},
+		{"one-way-snapshots+install-not-saved", "-run ^crash-at-install", 1, false, `has no snapshot that reaches`},
+		{"campaigns-without-pause", "-run denied-votes", 0, true, `Advice 1 of 1, .* began a new term every \d+ms.* timer-restarts`},
+		{"heartbeats-wait", "-run slow-reply|first-election", 0, true, `1 of 2 scenarios passed, 1 gave advice, 0 not reached`},
 		// A set-up that is not reached is no finding.
 		{"followers-never-commit", "-run figure-8|start-on-leader", 0, true, `say nothing about their rules: - a command of the set-up was not applied: figure-8 ok`},
 		{"followers-never-commit", "-run figure-8", 0, false, `0 of 1 scenario passed, 1 not reached \(\d seeds?, `},

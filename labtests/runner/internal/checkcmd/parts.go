@@ -16,6 +16,8 @@ const (
 	checked   = "checked"
 	unwritten = "unwritten"
 	unknown   = "unknown" // whether it is written, so it was not checked
+	// unsupported: the lab has no persister, or labrun cannot call a method of the part.
+	unsupported = "unsupported"
 )
 
 // PartRecord says whether a part was checked.
@@ -36,7 +38,7 @@ func probeParts(ctx context.Context, r *runner, tree *labtree.Tree, selected []*
 	// The probes have their own seeds, so that a replay checks the same parts.
 	results := r.runSeeds(ctx, probes, 1, defaultCount)
 	if len(results) > 0 && !slices.ContainsFunc(results, func(r *result) bool { return r.unusable == "" }) {
-		return nil, errors.New("cannot run the scenarios: " + results[0].unusable)
+		return nil, errors.New("cannot run the scenarios: " + results[0].unusable + aboutMissingFile(results[0].unusable))
 	}
 	var parts []PartRecord
 	var elections PartRecord
@@ -46,6 +48,7 @@ func probeParts(ctx context.Context, r *runner, tree *labtree.Tree, selected []*
 		switch {
 		case probe.Part == conformance.Elections:
 			elections = p
+		case p.Status == unsupported:
 		case elections.Status == unwritten:
 			p.Status, p.Reason = unwritten, elections.Reason
 		case p.Status == unknown && named:
@@ -75,6 +78,8 @@ func verdict(results []*result) (status, reason string) {
 	for _, r := range results {
 		failed := slices.IndexFunc(r.observations, func(o observation) bool { return o.invariant == nil })
 		switch {
+		case r.exempt:
+			return unsupported, r.unreached
 		case failed >= 0:
 			status, reason = unwritten, r.observations[failed].Text
 		case r.passed || r.tested():

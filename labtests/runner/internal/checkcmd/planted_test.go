@@ -127,6 +127,7 @@ var detects = map[string]string{
 	"old-term-resets-timer":    "deposed-heartbeats",
 	"ignores-reply-term":       "higher-term-reply higher-term-vote-reply higher-term-snapshot-reply",
 	"fast-heartbeats":          "idle-requests",
+	"heartbeats-wait":          "slow-reply",
 	"ignores-kill":             "killed-server",
 	"denied-vote-resets-timer": "denied-votes",
 

@@ -72,8 +72,8 @@ func (report *Report) print(w io.Writer, level verbosity) {
 	report.printVerdict(&verdict)
 	last := splitLines(verdict.String())
 	room := screenLines - len(last)
-	if report.count(failed) > 0 {
-		room-- // with that number, the last line can be wider than the screen
+	if report.count(failed)+report.count(advised) > 0 {
+		room-- // with those numbers, the last line can be wider than the screen
 	}
 	summary := summaryLines(bugs, len(repeats), report.Advice, room)
 	fmt.Fprintln(w, strings.Join(append(summary, last...), "\n"))
@@ -93,6 +93,8 @@ func (report *Report) printVerdict(w io.Writer) {
 			parts = append(parts, p.Part)
 		case unwritten:
 			fmt.Fprintf(w, "%s (%v) is not written yet: %s.\n", p.Part, p.part, p.Reason)
+		case unsupported:
+			fmt.Fprintf(w, "%s (%v) was not checked: %s.\n", p.Part, p.part, p.Reason)
 		case unknown:
 			fmt.Fprintf(w, "%s (%v) was not checked, because the earlier parts do not get far enough: %s.\n", p.Part, p.part, p.Reason)
 		}
@@ -114,6 +116,9 @@ func (report *Report) printVerdict(w io.Writer) {
 		return
 	}
 	left := fmt.Sprintf("%d not reached", report.count(unreached))
+	if n := report.count(advised); n > 0 {
+		left = fmt.Sprintf("%d gave advice, %s", n, left)
+	}
 	if n := report.count(failed); n > 0 {
 		left = fmt.Sprintf("%d failed, %s", n, left)
 	}

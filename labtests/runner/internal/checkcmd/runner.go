@@ -34,6 +34,9 @@ type runner struct {
 	budget      *budget // of all runs; nil is none
 	quiet       bool    // it prints no progress and writes no pages
 
+	readOnce sync.Once
+	workdir  *workdir
+
 	mu          sync.Mutex // guards the rest, and the results of a batch or a series
 	warned      []string
 	done, total int
@@ -105,13 +108,19 @@ func (r *runner) runRange(ctx context.Context, scenarios, inSeries []*conformanc
 	return passing, append(results, (&batch{runner: r, scenarios: scenarios}).do(ctx, rest)...)
 }
 
-// start runs scenarios in one process, in a working directory.
+// start runs scenarios in one process. Its working directory is below dir, and its journal ends up in dir.
 func (r *runner) start(ctx context.Context, dir, scenarios string, settings ...string) virtual.Outcome {
 	program := *r.binary.Program
-	program.Dir = dir
 	if r.budget.spent() {
 		return virtual.Outcome{Verdict: virtual.Stopped}
 	}
+	r.readOnce.Do(func() { r.workdir = readWorkdir(r.binary.Src, r.binary.Dir) })
+	var err error
+	if program.Dir, err = r.workdir.copyTo(filepath.Join(dir, "checkout")); err != nil {
+		return virtual.Outcome{Verdict: virtual.Fail, Reason: "labrun cannot create a working directory: " + err.Error()}
+	}
+	defer os.Rename(filepath.Join(program.Dir, rig.JournalFile), filepath.Join(dir, rig.JournalFile))
+	settings = append(slices.Clip(settings), dirSetting+program.Dir)
 	if r.budget != nil {
 		program.Wall = r.budget.left()
 		program.Still = 2 * r.cpu // the limit of each run applies only while its clock advances

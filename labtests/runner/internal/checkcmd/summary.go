@@ -25,7 +25,9 @@ const (
 	crash severity = iota
 	deadlock
 	brokenInvariant
+	unsafeAction
 	wrongAction
+	needlessElection
 	noProgress // which any of the others can cause
 )
 
@@ -35,10 +37,14 @@ func (f *Finding) severity() severity {
 		return crash
 	case f.Blocked != "":
 		return deadlock
+	case f.facts.LeftTerm:
+		return needlessElection
+	case f.Violated != nil && !f.facts.Waited:
+		return brokenInvariant
+	case f.breaksSafety():
+		return unsafeAction
 	case f.facts.Waited:
 		return noProgress
-	case f.Violated != nil:
-		return brokenInvariant
 	}
 	return wrongAction
 }

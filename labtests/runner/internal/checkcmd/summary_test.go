@@ -23,7 +23,9 @@ func violation(scenario, rule, line string) *Finding {
 func TestSummaryOrdersAndMergesFindings(t *testing.T) {
 	bugs, repeats := distinctBugs([]*Finding{
 		{Scenario: "stalls", facts: rig.Facts{Waited: true}},
+		{Scenario: "needless-election", facts: rig.Facts{LeftTerm: true}},
 		{Scenario: "votes"},
+		{Scenario: "commits", Tested: &RuleRecord{ID: "late-replies"}},
 		violation("twice", "apply-once", "raft.go:1"),
 		violation("duplicate", "apply-once", "raft.go:1"),
 		violation("duplicate-with-caller", "apply-once", "raft.go:1 < raft.go:7"),
@@ -39,7 +41,7 @@ func TestSummaryOrdersAndMergesFindings(t *testing.T) {
 	for _, f := range bugs {
 		names = append(names, f.Scenario)
 	}
-	const want = "panic deadlock twice other-line other-caller other-rule no-line no-line-either votes stalls"
+	const want = "panic deadlock twice other-line other-caller other-rule no-line no-line-either commits votes needless-election stalls"
 	if got := strings.Join(names, " "); got != want || len(repeats) != 2 {
 		t.Errorf("got %s, and %d duplicates", got, len(repeats))
 	}
@@ -85,6 +87,7 @@ func TestSummaryNamesTheLine(t *testing.T) {
 		{"start-keeps-lock", "start-on-follower", `raft.go:\d+ Start returns without releasing the lock that it took at raft.go:\d+`},
 		{"sends-snapshot-with-lock", "outdated-snapshot-call", `snapshot.go:\d+ InstallSnapshot is blocked in a send on applyCh`},
 		{"snapshot-call-sends", "snapshot-while-applying", `snapshot.go:\d+ Snapshot is blocked in a send`},
+		{"spins-in-install", "install-prefix", `snapshot.go:\d+ InstallSnapshot runs a loop without waiting, and holds`},
 		{"panics-with-brackets", "install-prefix", `panic: no room in \[2, 5\]\. snapshot.go:\d+`},
 		{"restart-clears-vote", "voter-restarts", `had two leaders.* At raft.go:\d+ readPersist.func\d, S\d sets votedFor from \d to -1`},
 		{"commits-old-term", "figure-8", `At append.go:\d+ advanceCommit, S\d sets commitIndex from 1 to 2`},

@@ -24,7 +24,7 @@ var rulesByTopic = map[source.Topic]string{
 		"leader-append-only install-tail install-forward",
 	source.OfSave: "persists-term persists-log saves-snapshot saves-installed saves-atomically restarts-from-snapshot " +
 		"compacts-all-applied durable-log durable-answer",
-	source.OfRequest: "random-timeouts few-requests stops-after-kill copies-arguments valid-rpc",
+	source.OfRequest: "random-timeouts few-requests sends-without-reply stops-after-kill copies-arguments valid-rpc",
 	source.OfHandler: "steps-down compares-terms timer-resets older-term candidate-follows " +
 		"consistency-check ack-kept ack-verified",
 	source.OfReply:    "steps-down-on-reply",

@@ -65,6 +65,7 @@ type Binary struct {
 	*virtual.Program
 	Label   string // names the Raft
 	Package string // its import path
+	Src     string // the directory of the lab's packages
 	GoRoot  string
 	Seeded  bool // runs can be repeated
 	Traced  bool // runs can be recorded
@@ -98,7 +99,7 @@ func (subject *Subject) Compile(ctx context.Context) (b *Binary, err error) {
 	if err := s.begin(ctx, root, subject.Tree); err != nil {
 		return nil, err
 	}
-	b = &Binary{Label: s.base.Raft.Label(), Seeded: true, Traced: !s.attached}
+	b = &Binary{Label: s.base.Raft.Label(), Src: s.tree.Src, Seeded: true, Traced: !s.attached}
 	if _, err := gopatch.Seeds(gotool.Root(s.goPath)); err != nil {
 		b.Seeded = false
 		fmt.Fprintf(os.Stderr, "labrun: seeds are off, because %v\n", err)

@@ -72,7 +72,7 @@ func (s *session) compileExperiment(ctx context.Context) (*Binary, error) {
 		return nil, err
 	}
 	other.oneProcess = s.tree.Processes()
-	b := &Binary{Label: s.base.Raft.Label(), Seeded: true, Traced: true}
+	b := &Binary{Label: s.base.Raft.Label(), Src: s.tree.Src, Seeded: true, Traced: true}
 	err := other.loadScenarios(ctx, b, s.tree.Year)
 	if err != nil {
 		return nil, err

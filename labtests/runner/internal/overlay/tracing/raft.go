@@ -44,13 +44,19 @@ func (p *parsed) traceConstructor(file string, fn *ast.FuncDecl, raft Options) b
 	me := slices.Index(params, "int")
 	persister := slices.IndexFunc(params, func(t string) bool { return strings.HasSuffix(t, "Persister") })
 	applyCh := slices.IndexFunc(params, func(t string) bool { return strings.HasPrefix(t, "chan") && strings.HasSuffix(t, "ApplyMsg") })
-	if min(peers, me, persister, applyCh) < 0 {
-		if fn.Name.Name != "Make" || len(params) != 4 {
-			return false
-		}
-		peers, me, persister, applyCh = 0, 1, 2, 3 // the types have names of the Raft's own
+	saver := fmt.Sprint("p", persister)
+	switch {
+	case min(peers, me, persister, applyCh) >= 0:
+	case fn.Name.Name != "Make":
+		return false
+	case len(params) == 4 && (applyCh < 0 || applyCh == 3):
+		peers, me, saver, applyCh = 0, 1, "p2", 3 // the types have names of the Raft's own
+	case min(peers, me, applyCh) >= 0:
+		saver = "0" // the lab has no persister
+	default:
+		return false
 	}
-	before := fmt.Sprintf("pontoonLife := %s.Make(%q, %s, p%d, p%d, p%d, p%d); ", hooked, raft.Label, rewrite.BoolExpr(raft.IsPontoon), peers, me, persister, applyCh)
+	before := fmt.Sprintf("pontoonLife := %s.Make(%q, %s, p%d, p%d, %s, p%d); ", hooked, raft.Label, rewrite.BoolExpr(raft.IsPontoon), peers, me, saver, applyCh)
 	return p.Wrap(file, fn, len(params), len(results), before, "pontoonLife.Is(r0); ")
 }
 
@@ -70,17 +76,26 @@ func (p *parsed) traceMethod(file string, fn *ast.FuncDecl) bool {
 	}
 	// Other types may have methods with these names and other signatures.
 	results, _ := p.TypesOf(fn.Type.Results)
-	switch fn.Name.Name + " " + strings.Join(results, " ") {
+	form, optional := fn.Name.Name+" "+strings.Join(results, " "), 0
+	if p.isRaftType(rewrite.ReceiverOf(fn)) {
+		if fn.Name.Name == "Snapshot" || fn.Name.Name == "Kill" {
+			form = fn.Name.Name + " " // the tests ignore their results
+		}
+		if params, _ := p.TypesOf(fn.Type.Params); len(params) > 0 && strings.HasPrefix(params[len(params)-1], "...") {
+			optional = 1
+		}
+	}
+	switch form {
 	case "Start int int bool":
-		return p.Wrap(file, fn, 1, 3, "pontoonCommand := "+hooked+".Start(self, p0); ", hooked+".Propose(self, pontoonCommand, r0, r1, r2); ")
+		return p.Wrap(file, fn, 1+optional, 3, "pontoonCommand := "+hooked+".Start(self, p0); ", hooked+".Propose(self, pontoonCommand, r0, r1, r2); ")
 	case "GetState int bool":
-		return p.Wrap(file, fn, 0, 2, enter("GetState", "0"), hooked+".State(self, pontoonCall, r0, r1); ")
+		return p.Wrap(file, fn, optional, 2, enter("GetState", "0"), hooked+".State(self, pontoonCall, r0, r1); ")
 	case "Snapshot ":
-		return p.Wrap(file, fn, 2, 0, hooked+".SnapshotData(self, p1); "+enter("Snapshot", "p0"), leave("Snapshot"))
+		return p.Wrap(file, fn, 2+optional, len(results), hooked+".SnapshotData(self, p1); "+enter("Snapshot", "p0"), leave("Snapshot"))
 	case "CondInstallSnapshot bool":
-		return p.Wrap(file, fn, 3, 1, enter("CondInstallSnapshot", "p1"), leave("CondInstallSnapshot"))
+		return p.Wrap(file, fn, 3+optional, 1, enter("CondInstallSnapshot", "p1"), leave("CondInstallSnapshot"))
 	case "Kill ":
-		return p.Wrap(file, fn, 0, 0, hooked+".Kill(self); "+enter("Kill", "0"), leave("Kill"))
+		return p.Wrap(file, fn, optional, len(results), hooked+".Kill(self); "+enter("Kill", "0"), leave("Kill"))
 	}
 	return false
 }

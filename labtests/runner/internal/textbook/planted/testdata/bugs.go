@@ -306,3 +306,35 @@ func (rf *Raft) CountVote(ballot *Ballot, _ *RequestVoteReply) {
 		rf.lead()
 	}
 }
+
+// SnapshotMessage is a snapshot that "one-way-snapshots" acknowledges in an RPC of its own.
+type SnapshotMessage struct {
+	From int
+	Args InstallSnapshotArgs
+}
+
+// SnapshotAck is that acknowledgement.
+type SnapshotAck struct{ From, Term, SentIn, UpTo int }
+
+// postSnapshot reports whether it has sent the snapshot.
+func (rf *Raft) postSnapshot(peer int, args *InstallSnapshotArgs) bool {
+	if bug("one-way-snapshots") {
+		rf.peers[peer].Call("Raft.QueueSnapshot", &SnapshotMessage{From: rf.me, Args: *args}, new(bool))
+	}
+	return bug("one-way-snapshots")
+}
+
+func (rf *Raft) QueueSnapshot(m *SnapshotMessage, isQueued *bool) {
+	*isQueued = true
+	go func() {
+		var reply InstallSnapshotReply
+		rf.InstallSnapshot(&m.Args, &reply)
+		rf.peers[m.From].Call("Raft.SnapshotDone", &SnapshotAck{rf.me, reply.Term, m.Args.Term, m.Args.LastIncludedIndex}, new(bool))
+	}()
+}
+
+func (rf *Raft) SnapshotDone(ack *SnapshotAck, _ *bool) {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	rf.installed(ack.From, &InstallSnapshotArgs{Term: ack.SentIn, LastIncludedIndex: ack.UpTo}, &InstallSnapshotReply{ack.Term})
+}
