@@ -62,7 +62,7 @@ func TestRearrangedCheckoutsRun(t *testing.T) {
 		env    []string
 		said   string
 	}{
-		"persister in a subpackage": {year: 2023, said: "(modified lab, virtual time)", change: func(src string) error {
+		"persister in a subpackage": {year: 2023, said: "(2023 lab, virtual time)", change: func(src string) error {
 			return errors.Join(rename(src, "raft/persister.go", "raft/store/persister.go"),
 				edit(t, filepath.Join(src, "raft/store/persister.go"), "package raft", "package store"),
 				writeAll(src, "raft/alias.go", "package raft\n\nimport \"6.5840/raft/store\"\n\ntype Persister = store.Persister\n\nvar MakePersister = store.MakePersister\n"))
@@ -195,12 +195,12 @@ func TestInstrumentsThatDoNotBuildAreSwitchedOff(t *testing.T) {
 	}
 }
 
-func TestErrorInGeneratedFileIsAttributedToLabrun(t *testing.T) {
+func TestConflictWithTheAdapterIsNamed(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, 2023, put("config.go", "\ntype Raft int\n"))
 	for _, mode := range [][]string{nil, {"-real"}} {
 		code, _, words := l.run(nil, append(mode, "2A")...)
-		if code != cli.ExitUsage || !strings.Contains(words, "the errors in raft.go are in code that labrun generates") {
+		if code != cli.ExitUsage || !strings.Contains(words, "Raft redeclared") || !strings.Contains(words, "lacks support for this harness") {
 			t.Errorf("%v: exit code %d\n%s", mode, code, words)
 		}
 	}

@@ -1,3 +1,5 @@
+//go:build selftest
+
 package kvraft
 
 // Tests of the harness itself, as far as they need no working service. Their

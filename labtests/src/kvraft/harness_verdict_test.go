@@ -1,3 +1,5 @@
+//go:build selftest
+
 package kvraft
 
 // What fails a test: each mistake is made in a process of its own.

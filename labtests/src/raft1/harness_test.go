@@ -1,3 +1,5 @@
+//go:build selftest
+
 package raft
 
 // Tests of the harness itself, as far as they need no working Raft. Their names

@@ -40,6 +40,9 @@ func attach(ctx context.Context, root string, tree *labtree.Tree, packages []str
 	if _, err := detach(tree); err != nil { // plan for the student's files, not for an earlier attach
 		return err
 	}
+	if tree, err = tree.Reread(); err != nil {
+		return err
+	}
 	plan, err := replace.NewReplacement(tree, packages, keepInit)
 	if err != nil {
 		return err

@@ -20,6 +20,7 @@ import (
 	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/overlay/workspace"
 )
 
 const attachHelp = `usage: labrun attach [PACKAGE...] [flags]
@@ -58,6 +59,9 @@ func Attach(ctx context.Context, args []string) error {
 		return err
 	}
 	if *root, err = checkout.Files(*root); err != nil {
+		return err
+	}
+	if tree.GoPath, err = workspace.GoPath(tree, ""); err != nil {
 		return err
 	}
 	if err := attach(ctx, *root, tree, packages, *keepInit); err != nil {
@@ -130,6 +134,9 @@ func testCommand(tree *labtree.Tree) string {
 	}
 	words = append(words, "go test")
 	if part := tree.Parts()[0]; len(part) > 1 {
+		if sel, err := tree.Select(part, ""); err == nil && !strings.Contains(sel.Names[0], part) {
+			part = shellQuote(sel.Pattern)
+		}
 		words = append(words, "-run", part)
 	}
 	return strings.Join(words, " ")

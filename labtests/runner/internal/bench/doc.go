@@ -51,7 +51,7 @@ func writeFiles(from fs.FS, to, prefix string, tree *labtree.Tree) error {
 		if err != nil {
 			return err
 		}
-		of := strings.ReplaceAll(string(text), fileImports, imports)
+		of := strings.ReplaceAll(adaptProbe(string(text), tree), fileImports, imports)
 		if err := os.WriteFile(filepath.Join(to, prefix+name), []byte(of), 0o666); err != nil {
 			return err
 		}
@@ -123,6 +123,9 @@ func useStudentService(root string, tree *labtree.Tree) error {
 func checkTree(tree *labtree.Tree) error {
 	if err := tree.Supported(); err != nil {
 		return fmt.Errorf("cannot measure in this tree: %w", err)
+	}
+	if parameter := unknownParameter(tree); parameter != "" {
+		return fmt.Errorf("cannot measure in this tree: labrun has no value for the parameter %s of Make", parameter)
 	}
 	return nil
 }

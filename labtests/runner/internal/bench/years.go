@@ -65,7 +65,8 @@ func pluginObstacle(tree *labtree.Tree) string {
 
 func textbookObstacle(tree *labtree.Tree) string {
 	savesBoth := tree.Year >= 2025 || tree.Save == "Save" || tree.Save == "SaveStateAndSnapshot"
-	if tree.Gob || tree.OldMessage || !savesBoth {
+	hasPersister := tree.Year >= 2025 || (tree.Persister.Name == "*Persister" && tree.Persister.Methods["ReadSnapshot"] != nil)
+	if tree.Gob || tree.OldMessage || !savesBoth || !hasPersister {
 		return "it needs the labgob, ApplyMsg and Persister of 2018 or later"
 	}
 	return ""

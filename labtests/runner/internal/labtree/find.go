@@ -7,17 +7,18 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"maps"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
 )
 
 // Find recognises the lab tree at dir: the checkout's root with src in it, src
-// itself, or the directory of package raft. It fails if the harness is not the
-// course's. A layout that labrun cannot run is not an error here: see Tree.Supported.
+// itself, or the directory of package raft. It fails if no other Raft can run under
+// its harness. A layout that labrun cannot run is not an error here: see Tree.Supported.
 func Find(dir string) (*Tree, error) { return find(dir, false) }
 
-// Open is like Find, but it also accepts a checkout whose harness was modified, as
+// Open is like Find, but it also accepts a checkout whose harness is not recognised, as
 // long as it has tests. See Tree.Modified.
 func Open(dir string) (*Tree, error) { return find(dir, true) }
 
@@ -31,7 +32,7 @@ func find(dir string, lenient bool) (*Tree, error) {
 		return nil, notALab(dir)
 	}
 	_, usual := locate(src)
-	tree := &Tree{Src: src, Raft: raft, Dir: raft, Package: "raft", lenient: lenient}
+	tree := &Tree{Src: src, Raft: raft, Dir: raft, Package: "raft", moved: map[string]string{}, opened: real, lenient: lenient}
 	tree.second = usual != "" && usual != raft && raft != filepath.Join(src, "raft")
 	tree.Attached = isAttached(raft)
 	err = tree.readStandard()
@@ -44,22 +45,8 @@ func find(dir string, lenient bool) (*Tree, error) {
 	return tree, nil
 }
 
-// readStandard reads a tree that has the course's harness.
-func (t *Tree) readStandard() error {
-	if filepath.Base(t.Raft) == "raft1" || isDir(filepath.Join(t.Src, "tester1")) && !isFile(t.file("config.go")) && !isFile(t.file("persister.go")) {
-		return t.recognise2025()
-	}
-	t.Harness = []string{"config.go", "persister.go", "test_test.go"}
-	t.RaftHarness = t.Harness
-	harness, err := t.readHarness()
-	if err != nil {
-		return err
-	}
-	if err := t.readTests(); err != nil {
-		return err
-	}
-	return t.recognise(harness)
-}
+// Reread reads the checkout again, after its files have changed.
+func (t *Tree) Reread() (*Tree, error) { return find(t.opened, t.lenient) }
 
 // AttachedRaft is the file that labrun attach adds to package raft.
 const AttachedRaft = "raft_pontoon.go"
@@ -119,7 +106,7 @@ func RealPath(dir string) (string, error) {
 // isClassic reports whether a directory has package raft with its harness, as until
 // 2024.
 func isClassic(dir string) bool {
-	return filepath.Base(dir) == "raft" && isFile(filepath.Join(dir, "config.go"))
+	return filepath.Base(dir) == "raft" && slices.ContainsFunc(parseBuilt(dir), raftSolution.isStartedBy)
 }
 
 // locate returns src and the directory of package raft, or "". Of a checkout with
@@ -153,36 +140,23 @@ func realDir(dir string) string {
 	return dir
 }
 
-// harness is what the lab's own files in package raft say.
-type harness struct {
-	imports   []string        // of config.go, or of all in 2025
-	selectors map[string]bool // every x.Name in config.go
-	persister map[string]bool // methods of Persister
-	functions map[string]bool // functions and methods of config.go
+// vocabulary is the names in some files.
+type vocabulary struct {
+	selectors map[string]bool // every x.Name
+	functions map[string]bool // the declared functions and methods
 }
 
-func (t *Tree) readHarness() (*harness, error) {
-	h := &harness{persister: map[string]bool{}, functions: map[string]bool{}}
-	config, err := t.parse("config.go")
-	if err != nil {
-		return nil, err
-	}
-	h.addImports(config)
-	h.selectors = selectors(config)
-	h.addFunctions(config)
-	if config.Name.Name != t.Package {
-		return nil, fmt.Errorf("%s declares package %s: rename the package to %s", t.file("config.go"), config.Name.Name, t.Package)
-	}
-	persister, err := t.parse("persister.go")
-	if err != nil {
-		return nil, err
-	}
-	for _, decl := range persister.Decls {
-		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv != nil {
-			h.persister[fn.Name.Name] = true
+func namesIn(files []sourceFile) *vocabulary {
+	v := &vocabulary{map[string]bool{}, map[string]bool{}}
+	for _, f := range files {
+		maps.Copy(v.selectors, selectors(f.File))
+		for _, decl := range f.Decls {
+			if fn, ok := decl.(*ast.FuncDecl); ok {
+				v.functions[fn.Name.Name] = true
+			}
 		}
 	}
-	return h, nil
+	return v
 }
 
 // selectors has the name of every x.Name in a file.
@@ -197,44 +171,17 @@ func selectors(file *ast.File) map[string]bool {
 	return names
 }
 
-func (h *harness) addFunctions(file *ast.File) {
-	for _, decl := range file.Decls {
-		if fn, ok := decl.(*ast.FuncDecl); ok {
-			h.functions[fn.Name.Name] = true
-		}
-	}
-}
-
-func (h *harness) addImports(file *ast.File) {
-	for _, spec := range file.Imports {
-		if path, err := strconv.Unquote(spec.Path.Value); err == nil {
-			h.imports = append(h.imports, path)
-		}
-	}
-}
-
-// parse reads one of the lab's own files, which must be there and whole.
+// parse reads a file of the package to test.
 func (t *Tree) parse(name string) (*ast.File, error) {
 	file, err := parser.ParseFile(token.NewFileSet(), t.file(name), nil, parser.SkipObjectResolution)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s has no %s: restore it, it is a part of the lab that labrun needs unchanged", t.Dir, name)
-	}
 	if err != nil {
-		return nil, fmt.Errorf("%v: restore this file, it is a part of the lab that labrun needs unchanged", err)
+		return nil, fmt.Errorf("fix this syntax error: %w", err)
 	}
 	return file, nil
 }
 
-// readTests lists the tests of the package. Only the lab's own file must be there; other
-// test files are the student's, and may be in any state.
+// readTests lists the tests of the package. A student's test files may be in any state.
 func (t *Tree) readTests() error {
-	own := "the tests"
-	if len(t.Harness) > 0 {
-		own = t.Harness[len(t.Harness)-1]
-		if _, err := t.parse(own); err != nil {
-			return err
-		}
-	}
 	files, err := GoFiles(t.Dir)
 	if err != nil {
 		return err
@@ -252,14 +199,14 @@ func (t *Tree) readTests() error {
 	}
 	t.Digit = digitOf(t.Tests)
 	switch {
+	case t.Tests == nil:
+		return fmt.Errorf("package %s of the lab is missing, or its tests are: %s has no test", t.Package, t.Dir)
 	case t.Digit != 0:
-		return nil
-	case t.OfRaft() && t.Tests != nil:
+	case t.OfRaft():
 		t.Digit = '2'
-		t.numberTests()
-		return nil
-	case !t.OfRaft():
-		return fmt.Errorf("package %s of the lab is missing, or its tests are: %s has no test whose name ends in a part, such as 4A; restore the lab's files there", t.Package, t.Dir)
+	default:
+		t.Digit = t.number(t.entry)
 	}
-	return fmt.Errorf("%s has no test named like TestInitialElection2A: restore %s of the lab", t.Dir, own)
+	t.numberTests()
+	return nil
 }

@@ -153,7 +153,7 @@ func TestFindBothShapes(t *testing.T) {
 	if err := os.Remove(filepath.Join(raft, "config.go")); err != nil {
 		t.Fatal(err)
 	}
-	if tree, err := labtree.Find(raft); err == nil || !strings.Contains(err.Error(), "has no config.go") {
+	if tree, err := labtree.Find(raft); err == nil || !strings.Contains(err.Error(), "has no harness") {
 		t.Errorf("got %+v, %v", tree, err)
 	}
 	if tree, err := labtree.Open(raft); err != nil || tree.Raft != raft || tree.Modified == nil {
@@ -206,7 +206,7 @@ func TestGopathTreeThatIsNotInSrc(t *testing.T) {
 	if err != nil || tree.Year != 2018 {
 		t.Fatalf("got %+v, %v", tree, err)
 	}
-	if err := tree.Supported(); err == nil || !strings.Contains(err.Error(), "named src: rename it") {
+	if err := tree.Supported(); err != nil || !tree.LacksSrc() {
 		t.Errorf("got %v", err)
 	}
 }
@@ -288,16 +288,16 @@ func TestFindErrors(t *testing.T) {
 		"a file":               {at: "src/go.mod", want: "is a file"},
 		"no lab":               {remove: "src/raft", want: "is not a 6.824 or 6.5840 lab"},
 		"somebody's raft":      {remove: "src/labrpc", want: "is not a 6.824 or 6.5840 lab"},
-		"no config":            {remove: "src/raft/config.go", want: "has no config.go: restore it"},
-		"no persister":         {remove: "src/raft/persister.go", want: "has no persister.go: restore it"},
-		"no tests":             {remove: "src/raft/test_test.go", want: "has no test_test.go: restore it"},
-		"broken config":        {write: map[string]string{"src/raft/config.go": "package raft\nfunc"}, want: "restore this file"},
-		"config of another":    {write: map[string]string{"src/raft/config.go": "package raft\n"}, want: "does not import labrpc"},
-		"persister of another": {write: map[string]string{"src/raft/persister.go": "package raft\n"}, want: "neither Save nor SaveStateAndSnapshot"},
-		"no server of 2025":    {year: 2025, remove: "src/raft1/server.go", want: "has no server.go: restore it"},
-		"no tests of 2025":     {year: 2025, remove: "src/raft1/raft_test.go", want: "has no raft_test.go: restore it"},
-		"server of another":    {year: 2025, write: map[string]string{"src/raft1/server.go": "package raft\n", "src/raft1/test.go": "package raft\n"}, want: "no harness file in"},
-		"tests without a part": {write: map[string]string{"src/raft/test_test.go": "package raft\n"}, want: "has no test named like"},
+		"no config":            {remove: "src/raft/config.go", want: "no file creates a labrpc network or calls Make"},
+		"no persister":         {remove: "src/raft/persister.go", want: "Pontoon needs its method ReadRaftState"},
+		"no tests":             {remove: "src/raft/test_test.go", want: "has no tests"},
+		"broken config":        {write: map[string]string{"src/raft/config.go": "package raft\nfunc"}, want: "config.go:2:5"},
+		"config of another":    {write: map[string]string{"src/raft/config.go": "package raft\n"}, want: "has no harness"},
+		"persister of another": {write: map[string]string{"src/raft/persister.go": "package raft\n"}, want: "ReadRaftState, which no file declares"},
+		"no server of 2025":    {year: 2025, remove: "src/raft1/server.go", want: "no file calls Make"},
+		"no tests of 2025":     {year: 2025, remove: "src/raft1/raft_test.go", want: "has no tests"},
+		"server of another":    {year: 2025, write: map[string]string{"src/raft1/server.go": "package raft\n", "src/raft1/test.go": "package raft\n"}, want: "has no harness"},
+		"tests without a part": {write: map[string]string{"src/raft/test_test.go": "package raft\n"}, want: "has no tests"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := writeYear(t, cmp.Or(c.year, 2023))
@@ -341,9 +341,10 @@ func TestSelect(t *testing.T) {
 		{old, "2b", "", []string{"TestAgree2B", "TestBackup2B"}, "^Test.*2B$"},
 		{old, "B", "", []string{"TestAgree2B", "TestBackup2B"}, "^Test.*2B$"},
 		{old, "2B", "Back", []string{"TestBackup2B"}, "^(TestBackup2B)$"},
-		{old, "all", "", []string{"TestElection2A", "TestAgree2B", "TestBackup2B", "TestSnap2D"}, "^Test.*2[A-Z]$"},
-		{old, "", "", []string{"TestElection2A", "TestAgree2B", "TestBackup2B", "TestSnap2D"}, "^Test.*2[A-Z]$"},
-		{old, "all", "Agree|Harness", []string{"TestAgree2B"}, "^(TestAgree2B)$"},
+		{new, "all", "", []string{"TestElection3A", "TestAgree3B"}, "^Test.*3[A-Z]$"},
+		{old, "", "", []string{"TestElection2A", "TestAgree2B", "TestBackup2B", "TestSnap2D", "TestHarness"},
+			"^(TestElection2A|TestAgree2B|TestBackup2B|TestSnap2D|TestHarness)$"},
+		{old, "raft", "Agree|Harness", []string{"TestAgree2B", "TestHarness"}, "^(TestAgree2B|TestHarness)$"},
 		{old, "", "Agree|Harness", []string{"TestAgree2B", "TestHarness"}, "Agree|Harness"},
 		{new, "2A", "", []string{"TestElection3A"}, "^Test.*3A$"},
 		{new, "3A", "", []string{"TestElection3A"}, "^Test.*3A$"},

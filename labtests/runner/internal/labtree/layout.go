@@ -13,15 +13,18 @@ import (
 // readLayout determines how the packages find each other from the path by which the
 // harness imports labrpc ("" if it does not). goLine is used if go.mod is missing.
 func (t *Tree) readLayout(labrpc, goLine string) error {
-	t.Import = prefix(labrpc)
+	t.readNetwork(labrpc)
 	t.NoGoMod = false
 	modDir := moduleDir(t.Raft)
 	switch {
 	case strings.HasPrefix(labrpc, "."), labrpc == "" && modDir == "":
 		t.Layout = Relative
 		return nil
-	case labrpc == "labrpc" && (filepath.Base(t.Src) == "src" || !replaces(modDir, labrpc)):
-		t.Layout, t.GoPath = GOPATH, filepath.Dir(t.Src)
+	case labrpc != "" && t.Import == "" && (filepath.Base(t.Src) == "src" || !replaces(modDir, labrpc)):
+		t.Layout, t.GoPath = GOPATH, ""
+		if filepath.Base(t.Src) == "src" {
+			t.GoPath = filepath.Dir(t.Src)
+		}
 		return nil
 	}
 	t.Layout = Modules

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -85,7 +86,7 @@ func CheckPartial(dir string) error {
 				// Further up, a directory of such a name may be an unrelated project.
 				related := at == dir || src != at && isDir(filepath.Join(at, ".git")) || isFile(filepath.Join(src, "go.mod")) || Within(filepath.Join(src, name), dir)
 				if files, _ := GoFiles(filepath.Join(src, name)); len(files) > 0 && related {
-					return fmt.Errorf("%s has the lab's package %s, but not both raft and labrpc: restore them, or name another checkout with -lab", src, name)
+					return fmt.Errorf("%s has the lab's package %s, but not both raft and labrpc: add them, or name another checkout with -lab", src, name)
 				}
 			}
 		}
@@ -164,11 +165,15 @@ func parseDir(dir string) []sourceFile {
 }
 
 func importsOf(files []sourceFile) []string {
-	h := &harness{}
+	var paths []string
 	for _, f := range files {
-		h.addImports(f.File)
+		for _, spec := range f.Imports {
+			if path, err := strconv.Unquote(spec.Path.Value); err == nil {
+				paths = append(paths, path)
+			}
+		}
 	}
-	return h.imports
+	return paths
 }
 
 // locateRaft returns the source directory and the Raft directory for dir, which is a

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// readModified describes a Raft package whose harness is not the course's. It finds
+// readModified describes a Raft package whose harness is not recognised. It finds
 // what go test needs, which is enough to test the checkout's own code.
 func (t *Tree) readModified(why error) error {
 	files := parseDir(t.Dir)
@@ -20,23 +20,14 @@ func (t *Tree) readModified(why error) error {
 	t.Digit = cmp.Or(digitOf(t.Tests), '2')
 	t.numberTests()
 
-	// The files that create the network take the place of config.go.
-	h := &harness{imports: importsOf(files), selectors: map[string]bool{}, functions: map[string]bool{}}
-	for _, f := range files {
-		if names := selectors(f.File); names["MakeNetwork"] {
-			for name := range names {
-				h.selectors[name] = true
-			}
-			h.addFunctions(f.File)
-		}
-	}
-	if err := t.readLayout(h.labrpc(), "1.22"); err != nil {
+	h := namesIn(filter(files, func(f sourceFile) bool { return selectors(f.File)["MakeNetwork"] }))
+	if err := t.readLayout(networkOf(files), "1.22"); err != nil {
 		return err
 	}
-	t.OldMessage = h.selectors["UseSnapshot"] && !h.selectors["CommandValid"]
+	t.OldMessage = h.readsOldMessage()
 	t.CondInstall = h.selectors["CondInstallSnapshot"]
 	switch processes := t.readTester(); {
-	case !slices.ContainsFunc(h.imports, func(imported string) bool { return path.Base(imported) == "tester1" }) && !processes:
+	case !slices.ContainsFunc(importsOf(files), func(imported string) bool { return path.Base(imported) == "tester1" }) && !processes:
 		t.Year = t.yearOf(h)
 	case processes:
 		t.Year = 2026
@@ -60,16 +51,6 @@ func (t *Tree) readAnyPackage(files []sourceFile, why error) error {
 		return why
 	}
 	return nil
-}
-
-// numberTests puts all tests into the lab itself if none of their names ends in a part.
-func (t *Tree) numberTests() {
-	if digitOf(t.Tests) != 0 {
-		return
-	}
-	for i := range t.Tests {
-		t.Tests[i].Part = string(t.Digit)
-	}
 }
 
 func declaresFunc(file *ast.File, name string) bool {

@@ -3,7 +3,6 @@ package labtree
 import (
 	"cmp"
 	"fmt"
-	"go/ast"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,11 +17,9 @@ type Package struct {
 	Lab         int    // the lab's number since 2024; until 2023 there was no second lab, and raft was that
 	Part        string // the part that the tests are in whose names tell none; "-" if there are no tests
 	Student     string // the student's files. A template for the whole package stands in for the first
-	Harness     string // the lab's own files; empty if they are told by what they need
+	Harness     string // the lab's own files, only for a lab without servers
 	Daemons     string // since 2026: the programs in main whose processes are its tests' servers; empty: that of its name
 }
-
-const classic = "config.go test_test.go"
 
 // packages are told apart by their shape, that until 2024 or that since 2025, and by
 // whether the checkout has the directory: checkouts mix the files of several years.
@@ -30,11 +27,11 @@ var packages = []Package{
 	{Name: "mapreduce", First: 2017, Last: 2018, Dir: "mapreduce", Lab: 1, Student: "schedule.go common_map.go common_reduce.go",
 		Harness: "common.go common_rpc.go master.go master_rpc.go master_splitmerge.go worker.go test_test.go"},
 	{Name: "mr", First: 2020, Last: 2026, Dir: "mr", Lab: 1, Student: "coordinator.go rpc.go worker.go master.go"},
-	{Name: "kvsrv", First: 2024, Last: 2024, Dir: "kvsrv", Lab: 2, Student: "server.go client.go common.go", Harness: classic},
-	{Name: "kvraft", First: 2017, Last: 2024, Dir: "kvraft", Lab: 4, Student: "server.go client.go common.go", Harness: classic},
-	{Name: "shardctrler", First: 2017, Last: 2020, Dir: "shardmaster", Lab: 5, Part: "A", Student: "server.go client.go common.go", Harness: classic},
-	{Name: "shardctrler", First: 2021, Last: 2024, Dir: "shardctrler", Lab: 5, Part: "A", Student: "server.go client.go common.go", Harness: classic},
-	{Name: "shardkv", First: 2017, Last: 2024, Dir: "shardkv", Lab: 5, Part: "B", Student: "server.go client.go common.go", Harness: classic},
+	{Name: "kvsrv", First: 2024, Last: 2024, Dir: "kvsrv", Lab: 2, Student: "server.go client.go common.go"},
+	{Name: "kvraft", First: 2017, Last: 2024, Dir: "kvraft", Lab: 4, Student: "server.go client.go common.go"},
+	{Name: "shardctrler", First: 2017, Last: 2020, Dir: "shardmaster", Lab: 5, Part: "A", Student: "server.go client.go common.go"},
+	{Name: "shardctrler", First: 2021, Last: 2024, Dir: "shardctrler", Lab: 5, Part: "A", Student: "server.go client.go common.go"},
+	{Name: "shardkv", First: 2017, Last: 2024, Dir: "shardkv", Lab: 5, Part: "B", Student: "server.go client.go common.go"},
 
 	{Name: "kvsrv1", First: 2025, Last: 2026, Dir: "kvsrv1", Lab: 2, Student: "server.go client.go"},
 	{Name: "lock", First: 2025, Last: 2026, Dir: "kvsrv1/lock", Lab: 2, Student: "lock.go", Daemons: "kvsrv1d"},
@@ -211,7 +208,7 @@ func (t *Tree) Imported(path string) (*Tree, error) {
 	dir := strings.TrimPrefix(path, t.Import+"/")
 	if dir == t.RaftDir() {
 		raft := *t
-		raft.Dir, raft.Package, raft.Harness, raft.Tests, raft.entry = t.Raft, "raft", t.RaftHarness, nil, nil
+		raft.Dir, raft.Package, raft.Harness, raft.Tests, raft.entry = t.Raft, t.RaftPackage(), t.RaftHarness, nil, nil
 		return &raft, nil
 	}
 	for _, p := range t.known() {
@@ -273,18 +270,17 @@ func (t *Tree) at(p *Package) (*Tree, error) {
 func (t *Tree) read(p *Package) error {
 	t.entry, t.raftDigit, t.Dir, t.Tests = p, cmp.Or(t.raftDigit, t.Digit), realDir(filepath.Join(t.Src, p.Dir)), nil
 	t.Package, t.Harness = strings.TrimSuffix(filepath.Base(p.Dir), "1"), strings.Fields(p.Harness)
-	if p.Harness == classic {
-		config, err := t.parse("config.go")
+	if p.Last < 2025 && !t.MapReduce() {
+		h, err := t.findHarness(serviceSolution)
 		if err != nil {
 			return err
 		}
-		t.Package = config.Name.Name
-		ast.Inspect(config, func(n ast.Node) bool {
-			if ident, ok := n.(*ast.Ident); ok && slices.Contains(servers, ident.Name) {
-				t.Server = ident.Name
+		for _, name := range servers {
+			if h.uses(name) {
+				t.Server = name
 			}
-			return true
-		})
+		}
+		return t.adopt(h)
 	}
 	if p.Part == "-" || t.MapReduce() {
 		t.Digit = t.number(p)
@@ -298,7 +294,7 @@ func (t *Tree) read(p *Package) error {
 	return t.readTests()
 }
 
-// servers are the types of which a config.go until 2024 makes its servers.
+// servers are the types of which a harness until 2024 makes its servers.
 var servers = []string{"RaftKV", "KVServer", "ShardMaster", "ShardCtrler", "ShardKV"}
 
 // OfRaft reports whether the package to test is raft.
@@ -325,7 +321,9 @@ func (t *Tree) Student() []string { return strings.Fields(t.entry.Student) }
 // them. The second lab is one part, and the key/value lab of 2017 has those about
 // snapshots in its second.
 func (t *Tree) nameParts() {
-	named := slices.ContainsFunc(t.Tests, func(test Test) bool { return test.Part != "" && test.File == "test_test.go" })
+	named := slices.ContainsFunc(t.Tests, func(test Test) bool {
+		return test.Part != "" && (t.Harness == nil || slices.Contains(t.Harness, test.File))
+	})
 	for i := range t.Tests {
 		test, rest := &t.Tests[i], t.entry.Part
 		if t.entry.Name == "kvraft" && !named {

@@ -20,7 +20,11 @@ func (t *Tree) labImports(dir string) []string {
 	var found []string
 	for queue := [][]sourceFile{parseDir(dir)}; len(queue) > 0; queue = queue[1:] {
 		for _, path := range importsOf(queue[0]) {
-			if rel, ok := strings.CutPrefix(path, t.Import+"/"); ok && !slices.Contains(found, rel) {
+			rel, ok := strings.CutPrefix(path, t.Import+"/")
+			if t.Import == "" {
+				ok = isDir(filepath.Join(t.Src, path))
+			}
+			if ok && !slices.Contains(found, rel) {
 				found = append(found, rel)
 				queue = append(queue, t.parseLibrary(rel))
 			}
@@ -40,7 +44,7 @@ func (t *Tree) readTester() (processes bool) {
 	if i := slices.IndexFunc(imports, func(rel string) bool {
 		return slices.ContainsFunc(t.parseLibrary(rel), func(f sourceFile) bool { return slices.Contains(declaredNames(f.File), "Persister") })
 	}); i >= 0 && !slices.Contains(imports, "tester1") {
-		t.moved = map[string]string{"tester1": imports[i]}
+		t.moved["tester1"] = imports[i]
 	}
 	tester := t.Directory("tester1")
 	return slices.ContainsFunc(parseDir(t.Raft), func(f sourceFile) bool { return declaresFunc(f.File, processEntry) }) ||
@@ -85,69 +89,6 @@ func declaredNames(file *ast.File) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "_" || name == "init" })
 }
 
-// harnessByUse returns the harness files of package raft whatever their names, with the main
-// test file last: those that the tests or the servers' programs use, and Make does not. The
-// result is nil if the package has no Make or no tests.
-func (t *Tree) harnessByUse() []string {
-	files := parseDir(t.Raft)
-	var tests *sourceFile
-	for i, f := range files {
-		if isTestFile(f.name) && (tests == nil || len(testsOf(f.name, f.File)) > len(testsOf(tests.name, tests.File))) {
-			tests = &files[i]
-		}
-	}
-	files = slices.DeleteFunc(slices.Clone(files), func(f sourceFile) bool { return isTestFile(f.name) })
-	at := slices.IndexFunc(files, func(f sourceFile) bool { return declaresFunc(f.File, "Make") })
-	if tests == nil || at < 0 {
-		return nil
-	}
-	students := used(files, files[at])
-	files = slices.DeleteFunc(files, func(f sourceFile) bool { return f.name == "util.go" || slices.Contains(students, f.name) })
-	roots := []sourceFile{*tests}
-	for _, name := range t.namedPrograms(t.Raft) {
-		roots = append(roots, t.program(name))
-	}
-	var harness []string
-	for _, name := range used(files, roots...) {
-		if slices.ContainsFunc(files, func(f sourceFile) bool { return f.name == name }) {
-			harness = append(harness, name)
-		}
-	}
-	if !slices.ContainsFunc(files, func(f sourceFile) bool { return slices.Contains(harness, f.name) && mentions(f.File)["Make"] }) {
-		return nil // the file that starts a Raft is missing
-	}
-	return append(harness, tests.name)
-}
-
-// used returns the names of the roots, and of the files that they need, directly or not.
-func used(files []sourceFile, roots ...sourceFile) []string {
-	var names []string
-	for ; len(roots) > 0; roots = roots[1:] {
-		if slices.Contains(names, roots[0].name) {
-			continue
-		}
-		names = append(names, roots[0].name)
-		mentioned := mentions(roots[0].File)
-		for _, f := range files {
-			if slices.ContainsFunc(declaredNames(f.File), func(name string) bool { return mentioned[name] }) {
-				roots = append(roots, f)
-			}
-		}
-	}
-	return names
-}
-
-func mentions(file *ast.File) map[string]bool {
-	names := map[string]bool{}
-	ast.Inspect(file, func(n ast.Node) bool {
-		if ident, ok := n.(*ast.Ident); ok {
-			names[ident.Name] = true
-		}
-		return true
-	})
-	return names
-}
-
 // DaemonFile returns the source file of a server's program: NAME.go in main, or in another
 // directory below src.
 func (t *Tree) DaemonFile(name string) string {
@@ -161,11 +102,6 @@ func (t *Tree) DaemonFile(name string) string {
 		}
 	}
 	return usual
-}
-
-func (t *Tree) program(name string) sourceFile {
-	file := t.DaemonFile(name)
-	return sourceFile{parseFile(file), filepath.Base(file)}
 }
 
 // namedPrograms returns the programs whose names the package in dir has in string literals.

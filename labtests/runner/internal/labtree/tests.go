@@ -3,6 +3,7 @@ package labtree
 import (
 	"fmt"
 	"go/ast"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,10 +13,39 @@ import (
 type Test struct {
 	Name string
 	File string // base name
-	Part string // "2A"; empty if the name ends otherwise
+	Part string // "2A"; empty if it is in none
 }
 
 var partSuffix = regexp.MustCompile(`^Test.*([0-9][A-Z])$`)
+
+// partInside matches names such as TestElection2AHidden, which the course's go test -run 2A selects too.
+var partInside = regexp.MustCompile(`([2-5][A-D])[^a-z]`)
+
+// raftTopics match the names of the tests in Raft's parts A to D. The last match counts.
+var raftTopics = []*regexp.Regexp{
+	regexp.MustCompile(`Election`),
+	regexp.MustCompile(`Agree|RPCBytes|Failure|ConcurrentStarts|Rejoin|Backup|Count`),
+	regexp.MustCompile(`Persist|Figure8|Unreliable|Churn`),
+	regexp.MustCompile(`Snapshot`),
+}
+
+// numberTests puts all tests into the lab if none of their names has a part. Raft's get the part of their topic.
+func (t *Tree) numberTests() {
+	if digitOf(t.Tests) != 0 {
+		return
+	}
+	for i, test := range t.Tests {
+		t.Tests[i].Part = string(t.Digit)
+		for part, topic := range raftTopics {
+			if t.OfRaft() && topic.MatchString(test.Name) {
+				t.Tests[i].Part = string([]byte{t.Digit, 'A' + byte(part)})
+			}
+		}
+	}
+}
+
+// TestsIn returns the tests of a file, as far as it parses.
+func TestsIn(dir, name string) []Test { return testsOf(name, parseFile(filepath.Join(dir, name))) }
 
 // testsOf returns the test functions that a file declares.
 func testsOf(name string, file *ast.File) []Test {
@@ -27,6 +57,8 @@ func testsOf(name string, file *ast.File) []Test {
 		}
 		test := Test{Name: fn.Name.Name, File: name}
 		if match := partSuffix.FindStringSubmatch(test.Name); match != nil {
+			test.Part = match[1]
+		} else if match := partInside.FindStringSubmatch(test.Name); match != nil {
 			test.Part = match[1]
 		}
 		tests = append(tests, test)
@@ -110,10 +142,11 @@ func (t *Tree) Part(name string) (string, error) {
 type Selection struct {
 	Names   []string // in the tree's order; never empty
 	Pattern string   // for go test -run; empty: no restriction
+	LeftOut []string // they match -run, but are in no part, so that no part's name selects them
 }
 
 // Select picks the tests of a part whose names also match run. Both may be
-// empty: run alone picks from all tests, nothing at all means every part.
+// empty: run alone picks from all tests, nothing at all means every test.
 func (t *Tree) Select(part, run string) (Selection, error) {
 	match, err := regexp.Compile(run)
 	if err != nil {
@@ -129,8 +162,12 @@ func (t *Tree) Select(part, run string) (Selection, error) {
 	}
 	var sel Selection
 	for _, test := range t.Tests {
-		if t.inPart(test, part) && match.MatchString(test.Name) {
+		switch {
+		case !match.MatchString(test.Name):
+		case t.inPart(test, part):
 			sel.Names = append(sel.Names, test.Name)
+		case t.isOutsideParts(test):
+			sel.LeftOut = append(sel.LeftOut, test.Name)
 		}
 	}
 	if len(sel.Names) == 0 {
@@ -140,6 +177,8 @@ func (t *Tree) Select(part, run string) (Selection, error) {
 	case part == "":
 		sel.Pattern = run
 	case run != "" || slices.ContainsFunc(t.Tests, func(test Test) bool { return len(test.Part) == 1 || !strings.HasSuffix(test.Name, test.Part) }): // names that do not tell the part
+		sel.Pattern = "^(" + strings.Join(sel.Names, "|") + ")$"
+	case part == "all" && slices.ContainsFunc(t.Tests, t.isOutsideParts):
 		sel.Pattern = "^(" + strings.Join(sel.Names, "|") + ")$"
 	case part == "all":
 		sel.Pattern = "^Test.*" + string(t.Digit) + "[A-Z]$"
@@ -154,9 +193,17 @@ func (t *Tree) inPart(test Test, part string) bool {
 	case "":
 		return true
 	case "all":
-		return test.Part != "" && test.Part[0] == t.Digit
+		return !t.isSelfTest(test)
 	}
 	return test.Part == part
+}
+
+func (t *Tree) isOutsideParts(test Test) bool { return len(test.Part) != 2 || test.Part[0] != t.Digit }
+
+// isSelfTest reports whether a test is about the harness of the bundled labs, which cannot run in virtual time.
+// Copies from older releases have these tests without a build tag.
+func (t *Tree) isSelfTest(test Test) bool {
+	return test.Part == "" && strings.HasPrefix(test.Name, "TestHarness") && isDir(filepath.Join(t.Src, "selftest"))
 }
 
 func (t *Tree) names() string {

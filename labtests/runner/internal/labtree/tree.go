@@ -25,7 +25,7 @@ type Tree struct {
 	Src    string // directory that holds labrpc, labgob and package raft
 	Raft   string // directory of package raft
 	Layout Layout
-	Year   int // first year that has this config.go and tests; its other files may be of other years
+	Year   int // first year that has this harness and tests; its other files may be of other years
 
 	Dir     string // directory of the package to test: Raft, or another's
 	Package string // its name
@@ -33,17 +33,18 @@ type Tree struct {
 
 	entry     *Package          // of the package to test; nil: raft
 	moved     map[string]string // the directories of harness packages that have moved, by their usual names
-	raftName  string            // of the package in Raft, if the harness is modified
+	raftName  string            // of the package in Raft
+	opened    string            // the directory that was given to Find
 	raftDigit byte              // Digit of package raft, if that is not the package to test
 
-	// Modified says how the harness differs from the course's; nil if it does not. Then
+	// Modified says why the harness is not recognised; nil if it is. Then
 	// the harness files are unknown, and only the checkout's own code can be tested.
 	Modified error
 	Attached bool // labrun attach has put Pontoon in place of the checkout's Raft
 	lenient  bool // a modified harness is accepted
 	second   bool // Raft is an additional Raft, which the other labs do not use
 
-	GoPath string // only for GOPATH: the directory that has the checkout below its src
+	GoPath string // only for GOPATH: the directory that has the checkout below its src; see LacksSrc
 
 	// Only for Modules.
 	WorkFile string // the checkout's own go.work; empty if it has none
@@ -52,7 +53,7 @@ type Tree struct {
 	Module   string // its module line
 	GoLine   string // its go line; empty if there is none
 
-	Harness     []string // the lab's own files of the package, which are never touched; nil if not known by name
+	Harness     []string // the lab's own files of the package, which are never touched; nil if they are not known
 	RaftHarness []string // those of package raft
 	Import      string   // what stands before /labrpc in the harness's imports
 	Digit       byte     // the lab's number in its test names: '2' of 2A to 2D, '3' since 2024
@@ -60,26 +61,30 @@ type Tree struct {
 
 	// What a Raft or a service has to fit. Each is read from the declarations that
 	// are about it, because public checkouts mix the files of several years.
-	Save          string   // the method by which a persister saves: the first of savers that it has
-	Gob           bool     // there is no package labgob, only encoding/gob (2017)
-	OldMessage    bool     // the harness reads UseSnapshot of an ApplyMsg, not CommandValid (2017)
-	MoreFields    []string // what else it reads of that
-	CondInstall   bool     // the harness calls Raft.CondInstallSnapshot (2021, 2022)
-	LosesSnapshot bool     // a crash may leave the state without its snapshot (early 2021)
-	Server        string   // until 2024: the type of the package's servers, such as KVServer
+	Make          []Parameter
+	Message       Message
+	Persister     Persister // until 2024, if Make takes one
+	Save          string    // the method by which a persister saves: the first of savers that it has
+	Gob           bool      // there is no package labgob, only encoding/gob (2017)
+	RaftAPI       bool      // the harness imports package raftapi (since February 2025)
+	OldMessage    bool      // the harness reads UseSnapshot of an ApplyMsg, not CommandValid (2017)
+	MoreFields    []string  // what else it reads of that
+	CondInstall   bool      // the harness calls Raft.CondInstallSnapshot (2021, 2022)
+	LosesSnapshot bool      // a crash may leave the state without its snapshot (early 2021)
+	Server        string    // until 2024: the type of the package's servers, such as KVServer
 }
 
 // Supported returns nil if labrun can run the tree, else an error that says
 // what is in the way.
 func (t *Tree) Supported() error {
-	if t.Layout == GOPATH && !Within(filepath.Join(t.GoPath, "src"), t.Src) {
-		return fmt.Errorf("%s is the %d lab (%s), and GOPATH finds its packages only if this directory is named src: rename it", t.Src, t.Year, t.style())
-	}
-	if t.Layout == GOPATH && strings.ContainsRune(t.Src, filepath.ListSeparator) {
+	if t.Layout == GOPATH && strings.ContainsRune(t.GoPath, filepath.ListSeparator) {
 		return fmt.Errorf("%s is the %d lab (%s), and GOPATH cannot name a directory with a %q in its path: rename or move it", t.Src, t.Year, t.style(), filepath.ListSeparator)
 	}
 	return nil
 }
+
+// LacksSrc reports whether the tree needs a GOPATH, but is not in a directory named src. GoPath is then empty.
+func (t *Tree) LacksSrc() bool { return t.Layout == GOPATH && t.GoPath == "" }
 
 // Processes reports whether every server of the tests is an operating system's
 // process.
@@ -90,6 +95,8 @@ func (t *Tree) style() string {
 	switch {
 	case t.Modified != nil:
 		return "modified harness"
+	case !t.Takes(Storage):
+		return "no persister"
 	case t.Year >= 2026:
 		return "module " + t.Module + ", package raft1 with servers as processes"
 	case t.Year == 2025:

@@ -3,8 +3,8 @@ package labtree
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 )
 
@@ -15,19 +15,48 @@ var savers = []string{"Save", "SaveStateAndSnapshot", "SaveSnapshot", "SaveRaftS
 // messageFields are fields of an ApplyMsg, without those whose names are common.
 var messageFields = []string{"CommandValid", "CommandIndex", "CommandTerm", "SnapshotValid", "SnapshotTerm", "SnapshotIndex", "UseSnapshot"}
 
-// recognise reads what there is to know of a tree whose harness is raft/config.go.
-func (t *Tree) recognise(h *harness) error {
-	labrpc := h.labrpc()
+// readStandard reads the harness of package raft, and what a Raft has to fit.
+func (t *Tree) readStandard() error {
+	t.readNetwork(networkOf(parseBuilt(t.Raft)))
+	processes := t.readTester()
+	h, err := t.findHarness(raftSolution)
+	if err != nil {
+		return err
+	}
+	labrpc := cmp.Or(networkOf(h.files), networkOf(h.reached))
 	if labrpc == "" {
-		return fmt.Errorf("%s does not import labrpc: restore this file, it is a part of the lab that labrun needs unchanged", t.file("config.go"))
+		return fmt.Errorf("the harness in %s does not import labrpc, and Pontoon has no other network for the labs", t.Raft)
 	}
-	saver := slices.IndexFunc(savers, func(name string) bool { return h.persister[name] })
-	if saver < 0 {
-		return fmt.Errorf("%s has neither Save nor SaveStateAndSnapshot: restore this file, it is a part of the lab that labrun needs unchanged", t.file("persister.go"))
+	t.readNetwork(labrpc)
+	if t.hasTester(h) {
+		err = t.recognise2025(h, labrpc, processes)
+	} else {
+		err = t.recognise(h, labrpc)
 	}
-	t.Save = savers[saver]
+	t.RaftHarness, t.raftName = t.Harness, t.Package
+	return err
+}
+
+// hasTester reports whether the network and the persister come from a package of their own, as since 2025.
+func (t *Tree) hasTester(h *harness) bool {
+	return (h.imports("tester1") || h.imports("raftapi")) && !h.uses("MakePersister")
+}
+
+// recognise reads a tree whose harness is in package raft.
+func (t *Tree) recognise(found *harness, labrpc string) error {
+	h := namesIn(found.setUp())
+	err := t.readMake(found)
+	if err == nil && t.Takes(Storage) {
+		err = t.readPersister(found)
+	}
+	if err == nil {
+		err = t.adopt(found)
+	}
+	if err != nil {
+		return err
+	}
 	t.Gob = !isDir(filepath.Join(t.Src, "labgob"))
-	t.OldMessage = h.selectors["UseSnapshot"] && !h.selectors["CommandValid"]
+	t.OldMessage = h.readsOldMessage()
 	for _, name := range messageFields {
 		if h.selectors[name] {
 			t.MoreFields = append(t.MoreFields, name)
@@ -43,8 +72,14 @@ func (t *Tree) recognise(h *harness) error {
 	return nil
 }
 
-// yearOf tells the year by config.go and the names of the tests.
-func (t *Tree) yearOf(h *harness) int {
+// readsOldMessage reports whether the harness reads the ApplyMsg of 2017. Some courses have removed its UseSnapshot.
+func (h *vocabulary) readsOldMessage() bool {
+	readsIndex := h.selectors["Index"] && h.selectors["Command"] && !h.selectors["CommandIndex"]
+	return !h.selectors["CommandValid"] && (h.selectors["UseSnapshot"] || readsIndex)
+}
+
+// yearOf tells the year by the harness and the names of the tests.
+func (t *Tree) yearOf(h *vocabulary) int {
 	switch {
 	case t.OldMessage:
 		return 2017
@@ -68,7 +103,7 @@ func (t *Tree) yearOf(h *harness) int {
 
 // losesSnapshot reports whether a server that crashes may find its state again and
 // not its snapshot. The harness of early 2021 saves the state alone for it.
-func (h *harness) losesSnapshot() bool {
+func (h *vocabulary) losesSnapshot() bool {
 	for _, saver := range savers[:len(savers)-1] {
 		if h.selectors[saver] {
 			return false
@@ -79,51 +114,42 @@ func (h *harness) losesSnapshot() bool {
 
 // recognise2025 handles the trees whose harness is a package of its own. A later year counts
 // as 2026 if its servers are processes, and as 2025 otherwise.
-func (t *Tree) recognise2025() error {
-	labrpc := (&harness{imports: importsOf(parseDir(t.Raft))}).labrpc()
-	t.Import = prefix(labrpc)
-	t.Year, t.Harness = 2025, []string{"server.go", "test.go", "raft_test.go"}
-	if t.readTester() {
-		t.Year, t.Harness = 2026, []string{"server.go", "proxy.go", "test.go", "raft_test.go"}
+func (t *Tree) recognise2025(h *harness, labrpc string, processes bool) error {
+	t.Year = 2025
+	if processes {
+		t.Year = 2026
 	}
-	if byUse := t.harnessByUse(); byUse != nil {
-		// If usual files are missing, others have taken their place.
-		usual := slices.DeleteFunc(slices.Clone(t.Harness), func(name string) bool { return !isFile(t.file(name)) })
-		others := slices.DeleteFunc(byUse, func(name string) bool { return slices.Contains(usual, name) })
-		if len(usual) < len(t.Harness) && len(others) > 0 {
-			t.Harness = append(usual, others...)
-			slices.SortStableFunc(t.Harness, func(a, b string) int { return cmp.Compare(strings.Count(a, "_test.go"), strings.Count(b, "_test.go")) })
-		}
+	t.RaftAPI = h.imports("raftapi")
+	if !h.uses("Make") {
+		return t.explainMissing(h, "has an incomplete harness: no file calls Make")
 	}
-	t.RaftHarness = t.Harness
-	h := &harness{}
-	for _, name := range t.Harness {
-		file, err := t.parse(name)
-		if err != nil {
-			return err
-		}
-		h.addImports(file)
-	}
-	if h.labrpc() == "" {
-		return fmt.Errorf("no harness file in %s imports labrpc: restore %s, they are a part of the lab that labrun needs unchanged", t.Raft, strings.Join(t.Harness, ", "))
-	}
-	if err := t.readLayout(h.labrpc(), "1.22"); err != nil {
-		return err
-	}
-	return t.readTests()
+	return cmp.Or(t.readMake(h), t.readLayout(labrpc, "1.22"), t.adopt(h))
 }
 
-// labrpc returns the path by which the harness imports labrpc, or "".
-func (h *harness) labrpc() string {
-	for _, path := range h.imports {
-		if path == "labrpc" || strings.HasSuffix(path, "/labrpc") {
-			return path
+// networkOf returns the path by which some files import labrpc, under any name, or "".
+func networkOf(files []sourceFile) string {
+	for _, imported := range importsOf(files) {
+		if path.Base(imported) == "labrpc" {
+			return imported
+		}
+	}
+	for _, f := range files {
+		if imported := f.importOf("MakeNetwork"); imported != "" {
+			return imported
 		}
 	}
 	return ""
 }
 
-// prefix is what stands before /labrpc.
-func prefix(labrpc string) string {
-	return strings.TrimSuffix(strings.TrimSuffix(labrpc, "labrpc"), "/")
+// readNetwork divides labrpc's import path into the part that all of the lab's packages share, and its directory.
+func (t *Tree) readNetwork(labrpc string) {
+	elements := strings.Split(labrpc, "/")
+	at := len(elements) - 1
+	for i := at; i >= 0 && !strings.HasPrefix(elements[i], "."); i-- {
+		if isDir(filepath.Join(t.Src, path.Join(elements[i:]...))) {
+			at = i
+			break
+		}
+	}
+	t.Import, t.moved["labrpc"] = strings.Join(elements[:at], "/"), path.Join(elements[at:]...)
 }

@@ -46,7 +46,7 @@ func (o *Overlay) AddConformance(year int) error {
 		}
 	}
 	if len(names) != 4 {
-		return fmt.Errorf("package labrpc in %s has no method ClientEnd.Call with the lab's parameters: restore it to\n"+
+		return fmt.Errorf("package labrpc in %s has no method ClientEnd.Call with the parameters that the scenarios need:\n"+
 			"  func (e *ClientEnd) Call(svcMeth string, args interface{}, reply interface{}) bool", labrpc.Dir)
 	}
 	p.Import(file, p.Offset(p.Syntax[file].Name.End()), entryName, conformancePackage)
@@ -63,9 +63,9 @@ func (o *Overlay) AddConformance(year int) error {
 	return o.Add(virtual.EntryName, fmt.Sprintf(conformanceEntry, o.Name, conformancePackage, o.Raft.Label(), year, rewrite.BoolExpr(o.Tree.CondInstall)))
 }
 
-// tester returns the package of the harness, which exists since 2025, or nil.
+// tester returns the package of the harness, which exists since 2025, or another that has the persister, or nil.
 func (o *Overlay) tester(year int) *rewrite.Files {
-	if year < 2025 {
+	if year < 2025 && o.Tree.Persister.Import == "" {
 		return nil
 	}
 	dir := filepath.Join(o.Tree.Src, o.Tree.Directory("tester1"))
@@ -74,6 +74,9 @@ func (o *Overlay) tester(year int) *rewrite.Files {
 		tester, err := rewrite.KeepAll(dir, "tester")
 		if err != nil {
 			return nil // go reports a missing package
+		}
+		if len(tester.Kept) > 0 {
+			tester.Name = strings.TrimSuffix(rewrite.PackageOf(filepath.Join(dir, tester.Kept[0])), "_test")
 		}
 		i, o.plan.Others = len(o.plan.Others), append(o.plan.Others, tester)
 	}

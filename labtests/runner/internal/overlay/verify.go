@@ -93,6 +93,9 @@ func (o *Overlay) check(out io.Reader) (string, error) {
 		if err != nil {
 			return "", fmt.Errorf("go list did not print valid JSON: %w", err)
 		}
+		if real, err := filepath.EvalSymlinks(p.Dir); err == nil && o.Tree.LacksSrc() {
+			p.Dir = real
+		}
 		if _, again := found[p.Dir]; !again && p.ForTest == "" && len(p.GoFiles) > 0 {
 			found[p.Dir] = p
 		}

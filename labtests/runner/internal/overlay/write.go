@@ -3,6 +3,7 @@ package overlay
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -38,6 +39,15 @@ func (o *Overlay) Write() error {
 		}
 		for _, name := range f.Hidden {
 			replace[filepath.Join(f.Dir, name)] = "" // go takes it for deleted
+		}
+	}
+	src, err := workspace.ImportedSrc(o.Tree, o.Work)
+	if err != nil {
+		return err
+	}
+	for path, file := range maps.Clone(replace) { // go matches the paths as text
+		if rest, ok := strings.CutPrefix(path, o.Tree.Src); ok {
+			replace[src+rest] = file
 		}
 	}
 	for path, text := range o.Patched {

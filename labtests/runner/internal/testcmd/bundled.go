@@ -70,6 +70,9 @@ func (s *session) announceIgnoredRaft() {
 func goTestCommand(tree *labtree.Tree) string {
 	switch tree.Layout {
 	case labtree.GOPATH:
+		if tree.LacksSrc() {
+			return "labrun test"
+		}
 		return "GO111MODULE=off GOPATH=" + shellWord(tree.GoPath) + " go test"
 	case labtree.Relative:
 		return "GO111MODULE=off go test"

@@ -44,7 +44,10 @@ func (s *session) compileFailed(ctx context.Context, err error, what, dir, outpu
 			generated = append(generated, name)
 		}
 	}
-	if generated != nil {
+	if generated != nil && !s.overlay.Raft.Own() {
+		output += fmt.Sprintf("\nlabrun: the replacement for %s lacks support for this harness: the errors name the declarations that differ from the lab's.",
+			strings.Join(generated, " and "))
+	} else if generated != nil {
 		output += fmt.Sprintf("\nlabrun: the errors in %s are in code that labrun generates, not in yours.", strings.Join(generated, " and "))
 	}
 	if s.hasErrorsInBundledLab(output) {

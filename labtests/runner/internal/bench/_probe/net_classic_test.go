@@ -8,38 +8,51 @@ import "6.5840/labrpc"
 type probeApplyMsg = ApplyMsg
 
 type probeNet struct {
-	net        *labrpc.Network
-	persisters []*Persister
+	net     *labrpc.Network
+	servers int
 }
 
 func newProbeNet(servers int) *probeNet {
-	p := &probeNet{net: labrpc.MakeNetwork(), persisters: make([]*Persister, servers)}
-	for i := range p.persisters {
-		p.persisters[i] = MakePersister()
-	}
-	return p
+	return &probeNet{net: labrpc.MakeNetwork(), servers: servers}
 }
 
 // make makes server me with connected ends to all servers.
 func (p *probeNet) make(me int, applyCh chan probeApplyMsg) probeRaft {
-	ends := make([]*labrpc.ClientEnd, len(p.persisters))
+	ends := make([]*labrpc.ClientEnd, p.servers)
 	for j := range ends {
 		name := [2]int{me, j}
 		ends[j] = p.net.MakeEnd(name)
 		p.net.Connect(name, j)
 		p.net.Enable(name, true)
 	}
-	rf := Make(ends, me, p.persisters[me], applyCh)
+	rf := Make(ends, me, MakePersister(), applyCh) // adaptProbe rewrites this call
 	server := labrpc.MakeServer()
 	server.AddService(labrpc.MakeService(rf))
 	p.net.AddServer(me, server)
-	return rf
+	if other, ok := interface{}(rf).(probeRaftWithID); ok {
+		return probeWithoutID{other}
+	}
+	return interface{}(rf).(probeRaft)
+}
+
+// probeRaftWithID is the Raft of a course whose GetState also returns the server's ID.
+type probeRaftWithID interface {
+	Start(command interface{}) (int, int, bool)
+	GetState() (int, int, bool)
+	Kill()
+}
+
+type probeWithoutID struct{ probeRaftWithID }
+
+func (rf probeWithoutID) GetState() (int, bool) {
+	_, term, leads := rf.probeRaftWithID.GetState()
+	return term, leads
 }
 
 // rpcs adds up the servers' counts, because the network of 2017 has no total.
 func (p *probeNet) rpcs() int64 {
 	total := 0
-	for server := range p.persisters {
+	for server := 0; server < p.servers; server++ {
 		total += p.net.GetCount(server)
 	}
 	return int64(total)

@@ -29,18 +29,25 @@ var templates = template.Must(template.ParseFS(templateFiles, "templates/*.go.tm
 
 // shape is what differs between the years' adapters.
 type shape struct {
+	Package    string
 	Imports    []string // as in a file, of the tree's packages
 	Lab        string   // likewise, of the package that stands behind the harness
 	Plugin     string   // the shared library that this package loads, if it loads one
 	Codec      string   // the package of NewEncoder and NewDecoder
-	ApplyMsg   string   // the message type; ApplyMsg if the adapter declares it
+	ApplyMsg   string   // the message type
 	Fields     []member // of that
 	Methods    []member // of Raft, beyond those of all years
 	RaftFields []member // exported fields of Raft, with values in terms of Make's arguments
 	EmbedsAPI  bool     // Raft embeds a nil raftapi.Raft, because labrun does not know all methods of that
 	Result     string   // what Make returns
-	Persister  string   // the type of Make's third argument
+	Persister  string   // the type of Make's persister; empty if it has none
+	Disk       string   // an expression that adapts the persister to package lab; empty if it fits
+	Parameters string   // of Make
+	Me         string   // an expression for the server's index, of type int
 	OneProcess bool     // all servers are in the process of the tests
+
+	Start, GetState, Snapshot member
+	DeclaresMessage           bool
 
 	KeepSnapshot    bool // a crash may lose the snapshot
 	CloseOnKill     bool
@@ -85,9 +92,13 @@ func importOf(tree *labtree.Tree, dir string) string {
 
 func shapeOf(tree *labtree.Tree) shape {
 	in := func(dir string) string { return importOf(tree, dir) }
+	labrpc := site{Tree: tree}.Import("labrpc")
 	s := shape{
-		Imports: []string{in("labgob"), in("labrpc")},
-		Codec:   "labgob", ApplyMsg: "ApplyMsg", Result: "*Raft", Persister: "*Persister",
+		Package: tree.RaftPackage(), Imports: []string{in("labgob"), labrpc},
+		Codec: "labgob", Result: "*Raft",
+		Start:           member{Type: "(command interface{}) (int, int, bool)", Value: "return rf.node().Start(command)"},
+		GetState:        member{Type: "() (int, bool)", Value: "return rf.node().GetState()"},
+		Snapshot:        member{Type: "(index int, snapshot []byte)", Value: "rf.node().Snapshot(index, snapshot)"},
 		OneProcess:      !tree.Processes(),
 		PersisterCopies: tree.PersisterCopies(),
 		KeepSnapshot:    tree.LosesSnapshot, FreeSnapshots: tree.Year < 2021 && !tree.OldMessage,
@@ -101,16 +112,25 @@ func shapeOf(tree *labtree.Tree) shape {
 	}
 	if tree.Gob {
 		s.Codec = "gob"
-		s.Imports = []string{`"encoding/gob"`, in("labrpc")}
+		s.Imports = []string{`"encoding/gob"`, labrpc}
 	}
 	if tree.Year >= 2025 {
-		s.Imports = append(s.Imports, in("raftapi"), "tester "+in(tree.Directory("tester1")))
-		s.ApplyMsg, s.Result, s.Persister = "raftapi.ApplyMsg", "raftapi.Raft", "*tester.Persister"
+		s.ApplyMsg, s.DeclaresMessage = "ApplyMsg", true
+		if tree.RaftAPI {
+			s.Imports = append(s.Imports, in("raftapi"))
+			s.ApplyMsg, s.Result, s.DeclaresMessage = "raftapi.ApplyMsg", "raftapi.Raft", false
+		}
+		s.Imports = append(s.Imports, "tester "+in(tree.Directory("tester1")))
+		s.Persister = "*tester.Persister"
 		s.CloseOnKill = true
 		raft = "PersistBytes"
 	}
 	s.Fields = membersOf(fields, strings.Fields(message+" "+strings.Join(tree.MoreFields, " ")))
 	s.Methods = membersOf(methods, strings.Fields(raft))
+	if tree.Year < 2025 {
+		s.useDeclaredTypes(tree)
+	}
+	s.declareMake(tree)
 	return s
 }
 
@@ -118,7 +138,10 @@ func shapeOf(tree *labtree.Tree) shape {
 // tree's harness, with what a kept service wishes. How the persister is written to is
 // no part of it: package lab looks at what methods the harness's Persister has.
 func (r Raft) adapter(tree *labtree.Tree, wishes []wish) (string, error) {
-	s := shapeOf(tree)
+	return r.adapterOf(shapeOf(tree), tree, wishes)
+}
+
+func (r Raft) adapterOf(s shape, tree *labtree.Tree, wishes []wish) (string, error) {
 	s.PersisterCopies = s.PersisterCopies && !r.onDisk && !r.oldShim
 	s.Lab, s.Plugin = strconv.Quote(r.lab()), r.plugin
 	if r.lab() != labPackage {

@@ -58,7 +58,7 @@ func TestAdapterDeclaresNothingOfTheHarness(t *testing.T) {
 		{Year: 2017, Gob: true, OldMessage: true}, {Year: 2018}, {Year: 2020, Import: ".."}, {Year: 2022, Import: "6.824", CondInstall: true},
 		{Year: 2024, Import: "6.5840"}, {Year: 2025, Import: "6.5840"}, {Year: 2026, Import: "6.5840"},
 	} {
-		text, err := Raft{}.adapter(&tree, nil)
+		text, err := Raft{}.adapter(withDeclarations(t, tree), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -99,10 +99,10 @@ func (f *sorter) reaching(harness []string) []string {
 	bad := f.complaints(harness, nil, inside)
 	for _, name := range slices.Sorted(maps.Keys(bad)) {
 		if own, borrowed := strings.CutPrefix(name, "pontoon_"); borrowed {
-			all = append(all, fmt.Sprintf("the tests use code in %s that needs the internals of your own Raft or service: restore the lab's tests, or test your own code", own))
+			all = append(all, fmt.Sprintf("the tests use code in %s that needs the internals of your own Raft or service: remove that call, or test your own code with -impl own", own))
 			continue
 		}
-		all = append(all, fmt.Sprintf("%s is a part of the lab, but uses what only your own code has (%v): restore this file, or test your own code", name, bad[name]))
+		all = append(all, fmt.Sprintf("%s is a part of the lab, but uses what only your own code has (%v): remove that use, or test your own code with -impl own", name, bad[name]))
 	}
 	return all
 }

@@ -19,7 +19,7 @@ func inner(m raft.ApplyMsg) {}
 	if strings.Contains(body, "handle(") {
 		f.Texts["handle.go"] = "package kvraft\nimport \"6.824/raft\"\nfunc handle(m raft.ApplyMsg) { if m.SnapshotValid { println(m.Snapshot) } }\n"
 	}
-	text, err := Raft{}.adapter(&labtree.Tree{Year: year, Import: "6.824", Raft: t.TempDir()}, parse(f).wishes())
+	text, err := Raft{}.adapter(withDeclarations(t, labtree.Tree{Year: year, Import: "6.824", Raft: t.TempDir()}), parse(f).wishes())
 	if err != nil {
 		t.Fatal(err)
 	}

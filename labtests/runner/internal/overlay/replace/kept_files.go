@@ -2,6 +2,7 @@ package replace
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -59,7 +60,8 @@ func (f *sorter) sort(harness, student []string) error {
 	for _, name := range f.wanted {
 		f.Texts[wantedName] += "\nvar _ = " + name + "\n"
 	}
-	f.borrow(append(f.labs(candidates), wantedName), candidates)
+	borrowers := append(f.labs(candidates), wantedName)
+	f.borrow(append(borrowers, f.furtherBorrowers(borrowers, candidates)...), candidates)
 	delete(f.Texts, wantedName)
 	f.Broken = f.reaching(f.Kept)
 	broken, err := f.checkTests(candidates, len(harness) == 0)
@@ -69,7 +71,8 @@ func (f *sorter) sort(harness, student []string) error {
 	for _, name := range candidates {
 		if why := broken[name]; why != nil {
 			f.Hidden = append(f.Hidden, name)
-			f.Broken = append(f.Broken, fmt.Sprintf("%s is left out, because it does not compile with the replacement for package %s: %v", name, f.Name, why))
+			f.Broken = append(f.Broken, fmt.Sprintf("%s is left out, because it does not compile with the replacement for package %s: %v%s",
+				name, f.Name, why, f.testsNotRun(name)))
 		} else {
 			f.Kept = append(f.Kept, name)
 		}
@@ -77,6 +80,38 @@ func (f *sorter) sort(harness, student []string) error {
 	slices.Sort(f.Kept)
 	slices.Sort(f.Hidden)
 	return nil
+}
+
+// furtherBorrowers returns the candidates with tests of a part that compile once they have the student's helpers.
+// A course may have a file for each part.
+func (f *sorter) furtherBorrowers(borrowers, candidates []string) []string {
+	var further []string
+	for _, name := range candidates {
+		hasPart := slices.ContainsFunc(labtree.TestsIn(f.Dir, name), func(test labtree.Test) bool { return test.Part != "" })
+		if !hasPart || slices.Contains(borrowers, name) || f.missing([]string{name}, slices.Concat(f.Kept, candidates)) == "" {
+			continue
+		}
+		files := *f.Files
+		files.Texts = maps.Clone(f.Texts)
+		trial := &sorter{&files, f.wanted, f.keepInit}
+		trial.borrow(slices.Concat(borrowers, further, []string{name}), candidates)
+		if len(trial.complaints([]string{name}, slices.Concat(f.Kept, candidates), anyError)) == 0 {
+			further = append(further, name)
+		}
+	}
+	return further
+}
+
+// testsNotRun returns a sentence that names the tests of a file, or "".
+func (f *sorter) testsNotRun(file string) string {
+	var names []string
+	for _, test := range labtree.TestsIn(f.Dir, file) {
+		names = append(names, test.Name)
+	}
+	if names == nil {
+		return ""
+	}
+	return ". These tests do not run: " + strings.Join(names, ", ")
 }
 
 // wantedName is a file that uses what is wanted, so that it is borrowed.

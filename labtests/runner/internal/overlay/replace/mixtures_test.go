@@ -62,6 +62,7 @@ func TestWishesOfAService(t *testing.T) {
 		{uses: "kv.rf.GetStateSize()", granted: "GetStateSize() int"},
 		{uses: "kv.rf.GetPersistLogSize()", granted: "GetPersistLogSize() int"},
 		{uses: "kv.rf.GetCurrentTerm()", granted: "GetCurrentTerm() int"},
+		{uses: "kv.rf.GetPersister().RaftStateSize()", granted: "GetPersister() *Persister"},
 		{uses: "kv.rf.Killed()", granted: "Killed() bool"},
 		{uses: "kv.rf.IsLeader()", granted: "IsLeader() bool"},
 		{uses: "kv.rf.HasLogInCurrentTerm()", granted: "HasLogInCurrentTerm() bool"},

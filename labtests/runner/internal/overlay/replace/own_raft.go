@@ -3,7 +3,7 @@ package replace
 import (
 	"fmt"
 	"go/ast"
-	"go/types"
+	"regexp"
 	"strings"
 
 	"pontoon.dev/labrun/internal/labtree"
@@ -13,46 +13,38 @@ import (
 // ownRaft is what the student's own Raft has for a kept service. It tells what a name means
 // that nobody else has: until 2020 the lab does not say how a service and Raft exchange snapshots.
 type ownRaft struct {
-	fields  map[string]string     // types of ApplyMsg's, by name
-	state   map[string]string     // types of Raft's fields, by name
-	methods map[string][]variable // parameters of Raft's methods without results
+	fields  map[string]string             // types of ApplyMsg's, by name
+	state   map[string]string             // types of Raft's fields, by name
+	methods map[string][]labtree.Variable // parameters of Raft's methods without results
+
+	declarations map[string]*ast.FuncDecl // of all its methods
 }
 
-// variable is a field or a parameter.
-type variable struct{ name, typ string }
-
 func readOwnRaft(tree *labtree.Tree) ownRaft {
-	own := ownRaft{map[string]string{}, map[string]string{}, map[string][]variable{}}
+	own := ownRaft{map[string]string{}, map[string]string{}, map[string][]labtree.Variable{}, map[string]*ast.FuncDecl{}}
 	structs := map[string]map[string]string{"ApplyMsg": own.fields, "Raft": own.state}
-	f := &sorter{Files: &rewrite.Files{Dir: tree.Raft, Name: "raft"}}
+	f := &sorter{Files: &rewrite.Files{Dir: tree.Raft, Name: tree.RaftPackage()}}
 	for _, l := range f.lenders(nil) { // a method of Raft may be in a harness file too
 		ast.Inspect(l.file, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.TypeSpec:
 				if body, ok := n.Type.(*ast.StructType); ok && structs[n.Name.Name] != nil {
-					for _, field := range variablesIn(body.Fields) {
-						structs[n.Name.Name][field.name] = field.typ
+					for _, field := range labtree.Variables(body.Fields) {
+						structs[n.Name.Name][field.Name] = field.Type
 					}
 				}
 			case *ast.FuncDecl:
+				if rewrite.ReceiverOf(n) == "Raft" {
+					own.declarations[n.Name.Name] = n
+				}
 				if rewrite.ReceiverOf(n) == "Raft" && n.Type.Results == nil {
-					own.methods[n.Name.Name] = variablesIn(n.Type.Params)
+					own.methods[n.Name.Name] = labtree.Variables(n.Type.Params)
 				}
 			}
 			return true
 		})
 	}
 	return own
-}
-
-// variablesIn has an element for each name in a list of fields or parameters.
-func variablesIn(list *ast.FieldList) (all []variable) {
-	for _, field := range list.List {
-		for _, name := range field.Names {
-			all = append(all, variable{name.Name, types.ExprString(field.Type)})
-		}
-	}
-	return all
 }
 
 // field returns the field of ApplyMsg that fits a name and its type.
@@ -76,12 +68,28 @@ func (own ownRaft) field(name string) (member, bool) {
 // raftField returns a field of Raft that holds one of Make's arguments: the persister, or the server's index.
 func (own ownRaft) raftField(name, persister string) (member, bool) {
 	switch t := own.state[name]; {
-	case strings.HasPrefix(t, "*") && strings.HasSuffix(t, "Persister"):
+	case isPersister(t) && persister != "":
 		return member{Name: name, Type: persister, Value: "persister"}, true
 	case t == "int" && ownIndex.names.MatchString(name):
 		return member{Name: name, Type: t, Value: "me"}, true
 	}
 	return member{}, false
+}
+
+func isPersister(typ string) bool {
+	return strings.HasPrefix(typ, "*") && strings.HasSuffix(typ, "Persister")
+}
+
+var persisterGetter = regexp.MustCompile(`(?i)^(get|read)?(raft)?persister$`)
+
+// returnsPersister reports whether a method is a getter for the persister: by its declaration, or else by its name.
+func (own ownRaft) returnsPersister(name string) bool {
+	fn := own.declarations[name]
+	if fn == nil {
+		return persisterGetter.MatchString(name)
+	}
+	results := labtree.Variables(fn.Type.Results)
+	return fn.Type.Params.NumFields() == 0 && len(results) == 1 && isPersister(results[0].Type)
 }
 
 // method returns the method of Raft that takes a snapshot and its index, in any order. It may
@@ -90,12 +98,12 @@ func (own ownRaft) method(name string) (member, bool) {
 	params, index, snapshot := []string{}, "", ""
 	for i, p := range own.methods[name] {
 		param := fmt.Sprint("p", i)
-		params = append(params, param+" "+p.typ)
+		params = append(params, param+" "+p.Type)
 		switch {
-		case p.typ == "int" && strings.Contains(strings.ToLower(p.name), "term"):
-		case p.typ == "int" && index == "":
+		case p.Type == "int" && strings.Contains(strings.ToLower(p.Name), "term"):
+		case p.Type == "int" && index == "":
 			index = param
-		case p.typ == "[]byte" && snapshot == "":
+		case p.Type == "[]byte" && snapshot == "":
 			snapshot = param
 		default:
 			return member{}, false

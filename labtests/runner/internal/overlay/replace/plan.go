@@ -60,6 +60,7 @@ func (o *planner) stack(tree *labtree.Tree, more ...*labtree.Tree) error {
 		if err != nil {
 			return err
 		}
+		f.Harness = trees[i].Harness
 		o.Below = append(o.Below, f)
 		var kept []*parsed
 		paths := f.Imports(i <= len(more))

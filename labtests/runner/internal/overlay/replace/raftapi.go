@@ -80,6 +80,10 @@ func (s *shape) implementRaftAPI(tree *labtree.Tree, raft Raft, own ownRaft, wis
 		if slices.Contains(alwaysThere, method.name) || has(s.Methods, method.name) {
 			continue
 		}
+		results := labtree.Variables(method.signature.Results)
+		if len(results) == 1 && isPersister(results[0].Type) && s.addPersisterGetter(method.name, own) {
+			continue
+		}
 		m, isKnown := memberOf(methods, method.name)
 		if !isKnown {
 			m, isKnown = own.method(method.name)

@@ -30,7 +30,9 @@ func (f *sorter) checkTests(candidates []string, harness bool) (map[string]error
 		if err != nil {
 			return nil, err
 		}
-		fixed = append(fixed, file)
+		if file.Name.Name == f.Name {
+			fixed = append(fixed, file)
+		}
 	}
 	for name, text := range f.Texts {
 		file, err := parser.ParseFile(set, name, text, parser.SkipObjectResolution)

@@ -203,9 +203,30 @@ func (p *parsed) of(path string) []string {
 
 // grant puts into an adapter what a service uses beyond the year's interface.
 func (s *shape) grant(wishes []wish, raft Raft, own ownRaft) error {
-	var missing []string
+	if missing := s.addMembers(wishes, raft, own); missing != nil && !raft.partial {
+		return errors.New("-keep: the service uses " + strings.Join(missing, ", ") + ", which " + raft.Label() + " does not have: leave out -keep, or run it on your own Raft with -impl own")
+	}
+	s.handSnapshots(wishes)
+	return nil
+}
+
+// addPersisterGetter adds a method if it is a getter for the persister, and reports whether it is one.
+func (s *shape) addPersisterGetter(name string, own ownRaft) bool {
+	const field = "pontoonPersister"
+	if s.Persister == "" || !own.returnsPersister(name) {
+		return false
+	}
+	if !has(s.RaftFields, field) {
+		s.RaftFields = append(s.RaftFields, member{Name: field, Type: s.Persister, Value: "persister"})
+	}
+	s.Methods = append(s.Methods, member{Name: name, Type: "() " + s.Persister, Value: "return rf." + field})
+	return true
+}
+
+// addMembers adds the wished fields and methods, and describes those that the Raft does not have.
+func (s *shape) addMembers(wishes []wish, raft Raft, own ownRaft) (missing []string) {
 	for _, w := range wishes {
-		if w.name == readSnapshot {
+		if w.name == readSnapshot || (!w.field && has(s.RaftFields, w.name)) {
 			continue
 		}
 		if m, ok := own.raftField(w.name, s.Persister); ok && !w.field && !w.called {
@@ -217,6 +238,9 @@ func (s *shape) grant(wishes []wish, raft Raft, own ownRaft) error {
 			have, all, find = &s.Fields, fields, own.field
 		}
 		if !w.field && slices.Contains(alwaysThere, w.name) || has(*have, w.name) {
+			continue
+		}
+		if !w.field && w.called && s.addPersisterGetter(w.name, own) {
 			continue
 		}
 		m, ok := memberOf(all, w.name)
@@ -233,11 +257,7 @@ func (s *shape) grant(wishes []wish, raft Raft, own ownRaft) error {
 		}
 		*have = append(*have, m)
 	}
-	if missing == nil || raft.partial {
-		s.handSnapshots(wishes)
-		return nil
-	}
-	return errors.New("-keep: the service uses " + strings.Join(missing, ", ") + ", which " + raft.Label() + " does not have: leave out -keep, or run it on your own Raft with -impl own")
+	return missing
 }
 
 // handSnapshots decides how a service is handed snapshots.

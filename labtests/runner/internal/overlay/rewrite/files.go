@@ -23,7 +23,7 @@ type Files struct {
 	Inits  Inits    // that are left out
 	Own    bool     // no file is replaced
 
-	Harness []string // the lab's own files, if this is package raft
+	Harness []string // the lab's own files, if they are known
 
 	Texts map[string]string // the files that replace or extend the tree's, and the new texts of kept files
 	Added []string          // the names in Texts that extend them

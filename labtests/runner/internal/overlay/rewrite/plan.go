@@ -5,6 +5,7 @@ package rewrite
 import (
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"pontoon.dev/labrun/internal/labtree"
 )
@@ -34,9 +35,12 @@ func (p *Plan) Packages() []*Files {
 // Labrpc returns the tree's package labrpc, and adds it to the plan.
 func (p *Plan) Labrpc() (*Files, error) {
 	if p.labrpc == nil {
-		f, err := KeepAll(filepath.Join(p.Tree.Src, "labrpc"), "labrpc")
+		f, err := KeepAll(filepath.Join(p.Tree.Src, p.Tree.Directory("labrpc")), "labrpc")
 		if err != nil {
 			return nil, err
+		}
+		if len(f.Kept) > 0 {
+			f.Name = strings.TrimSuffix(PackageOf(filepath.Join(f.Dir, f.Kept[0])), "_test")
 		}
 		p.labrpc = f
 	}

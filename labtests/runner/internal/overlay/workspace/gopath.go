@@ -12,26 +12,38 @@ import (
 	"pontoon.dev/labrun/internal/labtree"
 )
 
-// linkShim puts the shim into a GOPATH directory, and returns that. Go's build cache depends on a package's
-// path, so the directory is in labrun's cache, where it is the same for every run, if that is writable.
-func linkShim(shim, fallback string) (string, error) {
+// GoPath returns the GOPATH entry that has a tree's packages. If the tree has no directory src, that is a directory
+// in which src is a link to the tree. It is at fallback if labrun's cache is not writable.
+func GoPath(tree *labtree.Tree, fallback string) (string, error) {
+	if !tree.LacksSrc() {
+		return tree.GoPath, nil
+	}
+	return link(tree.Src, "", fallback)
+}
+
+// link puts a directory into a GOPATH under an import path, and returns that GOPATH. Go's build cache depends on a
+// package's path, so the directory is in labrun's cache, where it is the same for every run, if that is writable.
+func link(target, importPath, fallback string) (string, error) {
 	if cache, err := cli.CacheDir(); err == nil {
-		sum := sha256.Sum256([]byte(shim))
+		sum := sha256.Sum256([]byte(target))
 		dir := filepath.Join(cache, fmt.Sprintf("gopath-%x", sum[:6]))
-		if !strings.ContainsRune(dir, os.PathListSeparator) && linkInGopath(dir, shim) == nil {
+		if !strings.ContainsRune(dir, os.PathListSeparator) && linkInGopath(dir, importPath, target) == nil {
 			return dir, nil
 		}
 	}
-	return fallback, linkInGopath(fallback, shim)
+	if fallback == "" {
+		return "", fmt.Errorf("go finds %s only through a link named src, and labrun's cache is not writable: set XDG_CACHE_HOME", target)
+	}
+	return fallback, linkInGopath(fallback, importPath, target)
 }
 
-func linkInGopath(gopath, shim string) error {
-	link := filepath.Join(gopath, "src", filepath.FromSlash(ShimModule))
+func linkInGopath(gopath, importPath, target string) error {
+	link := filepath.Join(gopath, "src", filepath.FromSlash(importPath))
 	if err := os.MkdirAll(filepath.Dir(link), 0o777); err != nil {
 		return err
 	}
-	err := os.Symlink(shim, link)
-	if target, _ := os.Readlink(link); target == shim {
+	err := os.Symlink(target, link)
+	if found, _ := os.Readlink(link); found == target {
 		return nil // also if another run made the link
 	}
 	return err

@@ -41,12 +41,27 @@ func Write(tree *labtree.Tree, shim, work string, imports []string) (env []strin
 	}
 	gopath := filepath.Join(work, "gopath")
 	if needed {
-		gopath, err = linkShim(shim, gopath)
+		gopath, err = link(shim, ShimModule, gopath)
 	}
 	if tree.Layout == labtree.Relative {
 		// Relative imports work only outside of GOPATH.
 		return gopathEnv(tree, gopath), err
 	}
+	if err != nil {
+		return nil, err
+	}
+	own, err := GoPath(tree, filepath.Join(work, treeGoPath))
 	// The tree comes second: go install would write to the first.
-	return gopathEnv(tree, gopath, tree.GoPath), err
+	return gopathEnv(tree, gopath, own), err
+}
+
+const treeGoPath = "tree-gopath"
+
+// ImportedSrc returns the directory in which go finds the packages that a tree imports from itself.
+func ImportedSrc(tree *labtree.Tree, work string) (string, error) {
+	if !tree.LacksSrc() {
+		return tree.Src, nil
+	}
+	gopath, err := GoPath(tree, filepath.Join(work, treeGoPath))
+	return filepath.Join(gopath, "src"), err
 }

@@ -1,0 +1,88 @@
+package labtree_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"pontoon.dev/labrun/internal/fixture"
+	"pontoon.dev/labrun/internal/labtree"
+)
+
+func mustFind(t *testing.T, dir string) *labtree.Tree {
+	t.Helper()
+	tree, err := labtree.Find(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return tree
+}
+
+// The harness gets no scheduling points, so another set of files would change the meaning of every seed.
+func TestHarnessIsFoundUnderAnyNames(t *testing.T) {
+	for _, year := range fixture.Years() {
+		dir := writeYear(t, year)
+		want := "config.go persister.go test_test.go"
+		if year >= 2025 {
+			want = map[int]string{2026: "proxy.go "}[year] + "server.go test.go raft_test.go"
+		}
+		if got := strings.Join(mustFind(t, dir).Harness, " "); got != want {
+			t.Errorf("%d: got %s, want %s", year, got, want)
+		}
+		files, _ := filepath.Glob(filepath.Join(dir, "src", "*raft*", "*.go"))
+		for _, file := range files {
+			if err := os.Rename(file, filepath.Join(filepath.Dir(file), "x"+filepath.Base(file))); err != nil {
+				t.Fatal(err)
+			}
+		}
+		tree := mustFind(t, dir)
+		if got := strings.Join(tree.Harness, " "); got != "x"+strings.ReplaceAll(want, " ", " x") || tree.Year != year {
+			t.Errorf("%d, renamed: got %s of %d", year, got, tree.Year)
+		}
+		if kv, err := tree.For("kv"); err != nil || (year < 2025 && !slices.Contains(kv[0].Harness, "xconfig.go")) {
+			t.Errorf("%d, renamed: the key/value lab is not recognised (%v)", year, err)
+		}
+	}
+}
+
+func testFile(body string, names ...string) string {
+	text := "package raft\nimport \"testing\"\n"
+	for _, name := range names {
+		text += fmt.Sprintf("func Test%s(t *testing.T) { %s }\n", name, body)
+	}
+	return text
+}
+
+func TestSplitHarnessHasOnlyWhatTheTestsUse(t *testing.T) {
+	dir := writeYear(t, 2023)
+	writeFiles(t, filepath.Join(dir, "src", "raft"), map[string]string{
+		"test_test.go": testFile("make_config(t).audit(); note()", "InitialElection2A"),
+		"audit.go":     "package raft\nfunc (cfg *config) audit() {}",
+		"dump.go":      "package raft\nfunc (cfg *config) dump() { _ = cfg.rafts[0].log }",
+		"note.go":      "package raft\nfunc note() {}",
+		"demo.go":      "package raft\nfunc demo() { _ = Make(nil, 0, nil, nil).log }",
+		"old.go":       "//go:build ignore\n\npackage raft\nfunc make_config() { Make() }",
+		"mine_test.go": testFile("Make()", "One2A", "Two2B"),
+	})
+	if got := strings.Join(mustFind(t, dir).Harness, " "); got != "audit.go config.go persister.go test_test.go" {
+		t.Error(got)
+	}
+}
+
+func TestPartSelectsOrNamesEveryTest(t *testing.T) {
+	dir := writeYear(t, 2023)
+	for _, c := range []struct{ tests, part, selected, leftOut string }{
+		{"Vote2A Vote2AHidden Agree2B Mine Mine4A", "2A", "TestVote2A TestVote2AHidden", "TestMine TestMine4A"},
+		{"Vote2A Mine Mine4A HarnessOfMine", "raft", "TestVote2A TestMine TestMine4A TestHarnessOfMine", ""},
+		{"ReElection BasicAgree UnreliableAgree Figure8 Mine", "2C", "TestUnreliableAgree TestFigure8", "TestMine"},
+	} {
+		writeFiles(t, dir, map[string]string{"src/raft/test_test.go": testFile("make_config(t)", strings.Fields(c.tests)...)})
+		sel, err := mustFind(t, dir).Select(c.part, "")
+		if err != nil || strings.Join(sel.Names, " ") != c.selected || strings.Join(sel.LeftOut, " ") != c.leftOut {
+			t.Errorf("%s of %s: %+v, %v", c.part, c.tests, sel, err)
+		}
+	}
+}
