@@ -145,7 +145,8 @@ func TestFailedAttachChangesNothing(t *testing.T) {
 	for want, c := range map[string]struct {
 		files, args []string
 	}{
-		"does not compile with Pontoon in it": {files: []string{"src/raft/test_test.go", "package raft\n\nimport \"testing\"\n\nfunc TestInside2A(t *testing.T) { _ = (&Raft{}).role }\n"}},
+		"does not compile with Pontoon in it": {files: []string{"src/raft/extra_test.go", "package raft\n\nimport \"os\"\n\nvar _ = os.Nothing\n"}},
+		"uses Raft.role (test_test.go:5)":     {files: []string{"src/raft/test_test.go", "package raft\n\nimport \"testing\"\n\nfunc TestInside2A(t *testing.T) { _ = (&Raft{}).role }\n"}},
 		"util_pontoon.go conflicts with":      {files: []string{"src/raft/util_pontoon.go", "package raft\n"}},
 		"_pontoon conflicts with":             {files: []string{"src/_pontoon/notes.txt", "mine"}},
 		`cannot replace "mr"`:                 {args: []string{"mr"}},

@@ -71,6 +71,7 @@ type Tree struct {
 	MoreFields    []string  // what else it reads of that
 	CondInstall   bool      // the harness calls Raft.CondInstallSnapshot (2021, 2022)
 	LosesSnapshot bool      // a crash may leave the state without its snapshot (early 2021)
+	WantsSnapshot bool      // after a restart, the harness gets the saved snapshot only from applyCh
 	Server        string    // until 2024: the type of the package's servers, such as KVServer
 }
 

@@ -69,6 +69,7 @@ func (t *Tree) recognise(found *harness, labrpc string) error {
 		return err
 	}
 	t.Year = t.yearOf(h)
+	t.WantsSnapshot = t.Year >= 2023 && !h.functions["ingestSnap"] // a harness that has only renamed it tolerates the message
 	return nil
 }
 

@@ -51,7 +51,7 @@ func (o *Overlay) Verify(ctx context.Context, goPath string, env, flags []string
 			return "", fmt.Errorf("package %s needs the module of %s, which the lab's go.mod names, and %s has none: restore go.mod and go.sum there", o.Name, match[1], o.Tree.Src)
 		}
 		if match := notInGopath.FindStringSubmatch(words.String()); match != nil {
-			return "", fmt.Errorf("package %s needs %s, which is not in GOPATH, and go does not download packages for a lab without go.mod: copy it to %s",
+			return "", fmt.Errorf("package %s needs %s, which is not in GOPATH, and go does not download packages for a lab with GOPATH imports: copy it to %s",
 				o.Name, match[1], filepath.Join(cmp.Or(o.Tree.GoPath, "$GOPATH"), "src", match[1]))
 		}
 		if why := gotool.Unfetched(words.String()); why != "" {

@@ -40,6 +40,7 @@ func TestAdapterFitsTheHarness(t *testing.T) {
 	const start = "rf := Make(nil, 0, nil); "
 	for _, c := range []struct{ test, harness, own, want string }{
 		{test: start + "rf.Kill()", want: "Persister: &pontoonDisk{}"},
+		{test: start + "_ = ApplyMsg{}.SnapshotValid", want: "SnapshotFirst: true"},
 		{test: start + "_ = rf.IsLeader() && ApplyMsg{}.Term > 0", want: "IsLeader() bool"},
 		{test: start + "_, _, _ = rf.GetState()", own: "func (rf *Raft) GetState() (int, int, bool) { return rf.getMe(), 0, true }", want: "int(rf.me), int(term)"},
 		{test: start + "var n uint64; n, _ = rf.GetState()", own: "func (rf *Raft) GetState() (uint64, bool)", want: "uint64(term)"},
