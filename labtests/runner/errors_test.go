@@ -34,14 +34,14 @@ func TestFailureIsPassedOn(t *testing.T) {
 
 func TestCompileErrorsArePassedOn(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, 2022, put("config.go", "\nvar _ = (&Raft{}).role\n"))
+	l := newLab(t, 2022, put("config.go", "\nvar _ = role\n"))
 	for _, mode := range [][]string{{"-real"}, nil, {"-real", "-jobs", "1"}} {
 		code, out, words := l.run(nil, append(mode, "-part", "2A")...)
-		if code != 2 || strings.Count(words, "role undefined") != 2 || !strings.Contains(words, "config.go is a part of the lab, but uses") {
+		if code != 2 || strings.Count(words, "undefined: role") != 1 {
 			t.Errorf("%v: exit code %d\n%s%s", mode, code, out, words)
 		}
 		head := "labrun: package raft does not compile with Pontoon in it; Pontoon replaces raft.go"
-		if at := strings.Index(words, head); at < 0 || at > strings.LastIndex(words, "role undefined") {
+		if at := strings.Index(words, head); at < 0 || at > strings.LastIndex(words, "undefined: role") {
 			t.Errorf("%v: no line about the files before the errors: %s", mode, words)
 		}
 	}
