@@ -133,6 +133,22 @@ func TestLinkRowsRunOnRealServers(t *testing.T) {
 	}
 }
 
+func TestFollowerAndSizeRowsRunOnRealServers(t *testing.T) {
+	o := mustParse(t, "-systems pontoon,pontoon-kv -only follower/write16|large1024k/write1$|set4k/1x -repeats 1 -duration 50ms service")
+	d, err := measure(t.Context(), o, io.Discard)
+	if err != nil || len(d.Failures()) > 0 {
+		t.Fatal(err, d.Failures())
+	}
+	for section, want := range []struct {
+		system int
+		key    string
+	}{{0, relativeRate.Key}, {0, "ops_per_s"}, {1, "ops_per_s"}} {
+		if row := d.Sections[section].Rows[0]; row.Cells[want.system].Values[want.key] <= 0 {
+			t.Errorf("%s lacks %s: %+v", row.Name, want.key, row.Cells)
+		}
+	}
+}
+
 func TestLongLogRowRunsOnRealServers(t *testing.T) {
 	o := mustParse(t, "-systems pontoon -only ^log -log-mib 2 -log-value 128 -repeats 1 service")
 	d, err := measure(t.Context(), o, io.Discard)

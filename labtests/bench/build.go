@@ -52,8 +52,14 @@ func buildServer(name, checkout string) func(context.Context, string) (string, e
 	}
 }
 
-func buildPontoonKV(ctx context.Context, work string) (string, error) {
-	return goBuild(ctx, thisCheckout+"/go-shim/pontoon-kv", filepath.Join(work, "pontoon-kv"), thisCheckout, ".")
+func buildPontoonKV(checkout string) func(context.Context, string) (string, error) {
+	return func(ctx context.Context, work string) (string, error) {
+		program := filepath.Join(work, "pontoon-kv")
+		if checkout != thisCheckout {
+			program += "-" + fileName(checkout)
+		}
+		return goBuild(ctx, checkout+pontoonKVDir, program, checkout, ".")
+	}
 }
 
 // buildEtcd has the etcd suite build etcd on a Raft: pontoon or own.

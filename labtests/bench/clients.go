@@ -32,13 +32,20 @@ type redisClient struct {
 
 func dialRedis(address string) (client, error) { return &redisClient{address: address}, nil }
 
-func (c *redisClient) do(deadline time.Time, command string, args ...any) (any, error) {
+func (c *redisClient) connect(deadline time.Time) error {
 	if c.conn == nil {
 		conn, err := (&net.Dialer{Deadline: deadline}).Dial("tcp", c.address)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		c.conn = redis.NewConn(conn, 0, 0)
+	}
+	return nil
+}
+
+func (c *redisClient) do(deadline time.Time, command string, args ...any) (any, error) {
+	if err := c.connect(deadline); err != nil {
+		return nil, err
 	}
 	reply, err := redis.DoWithTimeout(c.conn, max(time.Until(deadline), time.Nanosecond), command, args...)
 	if c.conn.Err() != nil {
@@ -88,11 +95,9 @@ func (c *minimalClient) ledGroups(deadline time.Time) ([]int, error) {
 }
 
 // putAll pipelines count writes.
-func (c *minimalClient) putAll(deadline time.Time, count int, key func() string, value string) error {
-	if c.conn == nil { // any command connects
-		if _, err := c.ledGroups(deadline); err != nil {
-			return err
-		}
+func (c *redisClient) putAll(deadline time.Time, count int, key func() string, value string) error {
+	if err := c.connect(deadline); err != nil {
+		return err
 	}
 	boxed := any(value)
 	for range count {

@@ -57,32 +57,13 @@ func linkScenarios(o *options) []scenario {
 			c.setLinks(conditions{roundTrip: roundTrip})
 			return c.failover(ctx, o.kills, roundTrip, (*member).kill)
 		}}}},
-		{defaultShape(3, 1), realLinks, []row{{"pipelined32x64", func(ctx context.Context, c *cluster) (metrics, error) {
-			const depth = 64
-			m, err := c.load(ctx, 32, pipelined(depth), o.duration)
-			if err == nil {
-				m[benchreport.Throughput.Key] *= depth
-				m[benchreport.CPU.Key] /= depth
-			}
-			return m, err
-		}}}},
+		{defaultShape(3, 1), realLinks, []row{pipeline{clients: 32, depth: 64, keys: fewKeys, value: loadValue}.row(o, "pipelined32x64")}},
 	}
 }
 
 func (c *cluster) setLinks(to conditions) {
 	for _, m := range c.members {
 		m.link.set(to)
-	}
-}
-
-// pipelined is an operation that sends several writes together and waits for all replies.
-func pipelined(depth int) operation {
-	keys := make([]string, fewKeys)
-	for i := range keys {
-		keys[i] = keyName(i)
-	}
-	return func(c client, deadline time.Time, _ string) error {
-		return c.(*worker).client.(*minimalClient).putAll(deadline, depth, func() string { return keys[rand.IntN(fewKeys)] }, loadValue)
 	}
 }
 

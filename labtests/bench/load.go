@@ -82,6 +82,11 @@ func (c *cluster) load(ctx context.Context, clients int, op operation, duration 
 	if err != nil {
 		return nil, err
 	}
+	return c.measureLoad(ctx, workers, leader, op, duration)
+}
+
+// measureLoad runs a closed loop of workers, after a warm-up.
+func (c *cluster) measureLoad(ctx context.Context, workers []*worker, leader *member, op operation, duration time.Duration) (metrics, error) {
 	if _, err := closedLoop(ctx, workers, op, duration/5); err != nil {
 		return nil, err
 	}

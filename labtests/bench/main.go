@@ -24,7 +24,8 @@ const usage = `usage: bench [flags] service|etcd
        bench [-work DIR] [-kills N] kill PROGRAM
 
 service compares durable key/value servers. Its systems are pontoon, pontoon-kv, dragonboat,
-dragonboat-tan, hashicorp, etcd, redis, and the absolute path of another Pontoon checkout.
+dragonboat-tan, hashicorp, etcd, redis, and the absolute path of another Pontoon checkout
+or of its directory go-shim/pontoon-kv.
 etcd compares etcd on Pontoon with etcd on its own Raft. Its systems are pontoon and own.
 kill checks that a cluster of the etcd in PROGRAM loses no write in N rounds of kill -9.
 

@@ -22,6 +22,7 @@ type Options struct {
 	// Election timeouts are between Election and twice that. hashicorp/raft derives its heartbeat from that.
 	Heartbeat, Election time.Duration
 	DownAfter           time.Duration // only Pontoon has this setting
+	Forward             bool
 }
 
 // Main parses the flags, starts the groups and serves clients. It exits on any error.
@@ -36,6 +37,7 @@ func Main(start func(*Options) ([]Group, error)) {
 	flag.IntVar(&o.Groups, "groups", 1, "number of Raft groups")
 	flag.DurationVar(&o.Heartbeat, "heartbeat", 100*time.Millisecond, "heartbeat interval")
 	flag.DurationVar(&o.Election, "election", time.Second, "shortest election timeout")
+	flag.BoolVar(&o.Forward, "forward", false, "Pontoon's Config.ForwardProposals")
 	flag.DurationVar(&o.DownAfter, "down-after", 0, "silence after which Pontoon reports a server as down")
 	flag.Parse()
 	o.Peers = strings.FieldsFunc(*peers, func(r rune) bool { return r == ',' })
