@@ -63,6 +63,8 @@ pub(crate) enum Purpose {
     LostDisks,
     /// Whether entries leave memory.
     LogCache,
+    /// Which commands count as forwarded.
+    Forwarding,
 }
 
 /// The generator for decision number `nth` of its kind.

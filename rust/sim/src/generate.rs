@@ -22,6 +22,7 @@ impl Plan {
         let limits = [0, 0, 0, 0, 0, 0, 1, 500];
         setup.inflight_bytes = pick(&mut dice(seed, Purpose::InflightBytes, 0, 0), &limits);
         setup.log_cache = log_cache(&mut dice(seed, Purpose::LogCache, 0, 0));
+        setup.forwards = chance(&mut dice(seed, Purpose::Forwarding, 0, 0), 200);
         if seed % 8 == 2 {
             return reconfigure::plan(seed, setup);
         }
@@ -148,6 +149,7 @@ fn setup(rng: &mut SmallRng) -> Setup {
         sends_early: false,
         inflight_bytes: 0,
         log_cache: None,
+        forwards: false,
         service: Service {
             founders: 0,
             founded_by_entry: false,

@@ -291,6 +291,9 @@ pub(crate) struct Setup {
     /// Entries leave memory (rules 101 to 103).
     #[serde(default)]
     pub(crate) log_cache: Option<LogCache>,
+    /// Hosts report commands as forwarded by a follower (rule 104).
+    #[serde(default)]
+    pub(crate) forwards: bool,
     pub(crate) service: Service,
 }
 

@@ -129,7 +129,7 @@ impl Shrinker {
 
     /// Plainer setups, each kept if it still fails.
     fn setup(&mut self, best: &mut Plan) {
-        let plainer: [fn(&mut Setup); 28] = [
+        let plainer: [fn(&mut Setup); 29] = [
             |setup| setup.clients = 0,
             |setup| setup.clients = 1,
             |setup| {
@@ -149,6 +149,7 @@ impl Shrinker {
             |setup| setup.sends_early = false,
             |setup| setup.inflight_bytes = 0,
             |setup| setup.log_cache = None,
+            |setup| setup.forwards = false,
             |setup| setup.think_us = (setup.think_us.1, 2 * setup.think_us.1),
             |setup| setup.service.founders = setup.service.founders.min(3),
             |setup| setup.service.refused = 0,

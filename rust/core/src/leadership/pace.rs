@@ -41,6 +41,8 @@ pub(crate) struct Pace {
     is_urgent: bool,
     /// The deadline for announcing a new commit index.
     commit_due_ms: Option<u64>,
+    /// The follower's clients wait until it knows that this index is committed (rule 104).
+    awaited_index: Index,
     timed: Option<Timed>,
     /// The shortest recent round trip.
     round_trip_ms: Option<u64>,
@@ -60,6 +62,7 @@ impl Pace {
             losses: 0,
             is_urgent: true,
             commit_due_ms: None,
+            awaited_index: 0,
             timed: None,
             round_trip_ms: None,
         }
@@ -82,7 +85,10 @@ impl Pace {
             }
         }
         match self.commit_due_ms {
-            Some(commit_due_ms) if progress.lacks_commit(config, commit) => due_ms.min(commit_due_ms),
+            Some(commit_due_ms) if progress.lacks_commit(config, commit) => {
+                let is_awaited = progress.commit_sent < self.awaited_index;
+                if is_awaited { 0 } else { due_ms.min(commit_due_ms) }
+            }
             _ => due_ms,
         }
     }
@@ -191,6 +197,11 @@ impl Pace {
     /// Makes a request with the new commit index due within the coalescing interval.
     pub(crate) fn announce_commit(&mut self, config: &Config, now_ms: u64) {
         self.commit_due_ms.get_or_insert(now_ms + config.coalesce_ms);
+    }
+
+    /// Exempts the commits up to `index` from the coalescing interval.
+    pub(crate) fn expedite_commit(&mut self, index: Index) {
+        self.awaited_index = index;
     }
 
     /// Records that a request carries the current commit index.

@@ -330,3 +330,31 @@ fn rule_72_bytes_in_flight_are_limited() {
     server.is_acked_by(3);
     assert_eq!(text(&server.append_to(3).entries), "1:c");
 }
+
+/// Proposes a command, and returns each recipient and commit index that the acknowledgements cause.
+fn commit_notices(server: &mut Server, forwarder: Option<NodeId>, order: [NodeId; 2]) -> Vec<(NodeId, Index)> {
+    let index = server.proposes("a").index;
+    if let Some(id) = forwarder {
+        server.raft.expedite_commit(server.now_ms, id);
+    }
+    let sent = server.is_acked_by(order[0]).is_acked_by(order[1]).sent();
+    assert_eq!(server.commit(), index);
+    let notice = |out: Outgoing| match out.envelope.message {
+        Message::AppendEntries(m) if m.leader_commit == index => Some((out.envelope.to, index)),
+        _ => None,
+    };
+    sent.into_iter().filter_map(notice).collect()
+}
+
+/// Rule 104: the order of the acknowledgements does not matter, and a wrong ID has no effect.
+#[test]
+fn rule_104_only_a_waiting_follower_learns_of_the_commit_immediately() {
+    for order in [[2, 3], [3, 2]] {
+        let mut server = server().tune(|c| c.coalesce_ms = 30).lead();
+        server.is_acked_by(2).is_acked_by(3);
+        assert_eq!(commit_notices(&mut server, Some(2), order), [(2, 1)]);
+        for forwarder in [None, Some(1), Some(9)] {
+            assert_eq!(commit_notices(&mut server, forwarder, order), []);
+        }
+    }
+}

@@ -227,6 +227,29 @@ pub unsafe extern "C" fn pontoon_server_down(
     }
 }
 
+/// Reports that clients of server `id` wait for the entries that are in the log now. Call it after
+/// pontoon_start for commands which that server has forwarded. The leader then sends their commit to
+/// `id` without the delay of coalesce_ms. The call has no effect unless this server is the leader and
+/// `id` is another member.
+///
+/// Errors: the common errors (see the top of this file), STRUCT_SIZE.
+#[unsafe(no_mangle)]
+#[must_use]
+pub unsafe extern "C" fn pontoon_expedite_commit(
+    node: PontoonNode,
+    now_ms: u64,
+    id: u64,
+    step: *mut PontoonStep,
+) -> PontoonStatus {
+    // SAFETY: the caller's pointer is valid during this call.
+    unsafe {
+        input(node, now_ms, step, |node, now_ms| {
+            node.raft.expedite_commit(now_ms, id);
+            Ok(())
+        })
+    }
+}
+
 /// Starts a linearizable read, on any server. The result comes later, from pontoon_reads: a log
 /// index. Apply the log up to that index, and then read your state machine.
 ///

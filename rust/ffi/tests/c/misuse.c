@@ -136,6 +136,7 @@ static void arguments(void) {
     CHECK_STATUS(PONTOON_ERR_STRUCT_SIZE, pontoon_snapshot(node, 0, 0, NULL, 0, &step));
     CHECK_STATUS(PONTOON_ERR_STRUCT_SIZE, pontoon_receive(node, 0, 0, NULL, 0, &step));
     CHECK_STATUS(PONTOON_ERR_STRUCT_SIZE, pontoon_server_down(node, 0, 2, &step));
+    CHECK_STATUS(PONTOON_ERR_STRUCT_SIZE, pontoon_expedite_commit(node, 0, 2, &step));
     started.struct_size = 1;
     CHECK_STATUS(PONTOON_ERR_STRUCT_SIZE, pontoon_start(node, 0, NULL, 0, &started, NULL));
 
@@ -143,6 +144,7 @@ static void arguments(void) {
     check_error(node, "none is known");
     /* Of a server of the lab profile. */
     OK(pontoon_server_down(node, 0, 2, NULL));
+    OK(pontoon_expedite_commit(node, 0, 2, NULL));
     CHECK_STATUS(PONTOON_ERR_MEMBERS, pontoon_transfer(node, 0, 2, NULL));
     CHECK_STATUS(PONTOON_ERR_MEMBERS, pontoon_start_change(node, 0, text("\0\0\0\0\0"), 5, 0, NULL, NULL));
     CHECK_STATUS(PONTOON_ERR_DECODE, pontoon_receive(node, 0, 0, NULL, 0, NULL));

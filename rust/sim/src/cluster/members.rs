@@ -109,6 +109,14 @@ impl Cluster {
         self.loop_round(scenario, at);
     }
 
+    /// The host of `at` reports that `sender` has forwarded the latest command.
+    pub(crate) fn expedite_commit(&mut self, scenario: &mut Scenario, at: usize, sender: NodeId) {
+        self.trace
+            .say(|| format!("{} has a command from the server with ID {sender}", name(at)));
+        self.input(at, |raft, now_ms| raft.expedite_commit(now_ms, sender));
+        self.loop_round(scenario, at);
+    }
+
     /// The membership in effect on a server; nobody while it is down.
     pub(crate) fn members(&self, at: usize) -> Seats {
         let raft = self.servers[at].raft.as_ref();

@@ -92,7 +92,7 @@ impl Scenario {
                         client,
                         operation,
                     });
-                    return;
+                    return self.report_forwarded(cluster, at, operation);
                 }
                 Err(leader) => refused = leader,
             }

@@ -3,6 +3,7 @@
 
 mod backlog;
 mod clients;
+mod forwarding;
 mod limp;
 mod links;
 mod loads;

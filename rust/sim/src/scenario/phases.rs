@@ -100,10 +100,20 @@ impl Scenario {
         if let (None, Some(identities)) = (&cluster.violation, identities) {
             self.finish(cluster, identities.ending);
         }
-        if cluster.violation.is_none() && is_scripted && identities.is_none() {
+        if is_scripted && identities.is_none() {
+            self.play_final_scripts(cluster);
+        }
+    }
+
+    /// These scripts change the setup for good, so they come last.
+    fn play_final_scripts(&mut self, cluster: &mut Cluster) {
+        if cluster.violation.is_none() && self.plan.setup.forwards {
+            self.forward_command(cluster);
+        }
+        if cluster.violation.is_none() {
             self.compact_after_install(cluster);
         }
-        if cluster.violation.is_none() && is_scripted && identities.is_none() {
+        if cluster.violation.is_none() {
             self.remove_with_full_window(cluster);
         }
     }

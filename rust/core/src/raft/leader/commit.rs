@@ -46,6 +46,19 @@ impl Raft {
         Ok(self.append_own(Payload::Command(command)))
     }
 
+    /// Reports that clients of server `id` wait for the entries that are in the log now. Call it after
+    /// proposing commands which that server has forwarded.
+    ///
+    /// A leader normally holds a new commit index back for [`coalesce_ms`](crate::Config::coalesce_ms), so
+    /// that it can travel with the next entries. It sends the commit of these entries to `id` without
+    /// that delay. The call has no effect unless this server is the leader and `id` is another member.
+    pub fn expedite_commit(&mut self, now_ms: u64, id: NodeId) {
+        self.begin_input(now_ms, self.config.id);
+        if let (RoleState::Leader(leader), Ok(position)) = (&mut self.role, self.peers.binary_search(&id)) {
+            leader.followers[position].pace.expedite_commit(self.log.last_index());
+        }
+    }
+
     /// The commit rule: commits the highest index that a quorum has stored, and everything before
     /// it, if the entry there is from the leader's own term.
     ///
