@@ -28,7 +28,7 @@ type together struct {
 	latest <-chan struct{} // closed when the latest round is over; nil after that
 
 	// Most clients send the next command soon after an answer, and the next round waits for them.
-	away  int           // commands that were answered, with no other in their place yet
+	away  int           // clients that have their replies, and have not sent more yet
 	back  chan struct{} // closed when there are none, or a round is full; nil after that
 	until time.Time     // when the wait is over in any case
 }
@@ -37,6 +37,7 @@ type together struct {
 type round struct {
 	group   [][][]byte
 	bytes   int
+	clients int
 	before  <-chan struct{} // closed when the round before is over; nil if it was
 	done    chan struct{}   // closed when replies and err are set
 	replies []reply         // fewer than commands if the others were not executed
@@ -61,7 +62,8 @@ func (t *together) join(group [][][]byte) (r *round, begin int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	isFull := t.next != nil && t.next.bytes+bytes > togetherBytes
-	if t.away -= len(group); t.back != nil && (t.away <= 0 || isFull) {
+	t.away--
+	if t.back != nil && (t.away <= 0 || isFull) {
 		close(t.back)
 		t.back = nil
 	}
@@ -71,6 +73,7 @@ func (t *together) join(group [][][]byte) (r *round, begin int) {
 	r = t.next
 	begin = len(r.group)
 	r.group, r.bytes = append(r.group, group...), r.bytes+bytes
+	r.clients++
 	return r, begin
 }
 
@@ -103,7 +106,7 @@ func (t *together) run(r *round) {
 	}
 	if len(r.group) >= togetherMany {
 		end := time.Now()
-		t.away, t.back, t.until = len(r.group), make(chan struct{}), end.Add(min(end.Sub(begin), togetherPause))
+		t.away, t.back, t.until = r.clients, make(chan struct{}), end.Add(min(end.Sub(begin), togetherPause))
 	}
 	close(r.done)
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strconv"
@@ -112,19 +113,31 @@ func (c *connection) length() (int, error) {
 	return int(n), nil
 }
 
-// argument reads or skips a bulk string. It allocates memory only for what has arrived.
-func (c *connection) argument(n int, keep bool) ([]byte, error) {
-	arg := make([]byte, 0, min(n, lineMax))
-	for n > 0 {
-		part, err := c.in.Peek(min(n, c.in.Size()))
-		if err != nil {
+// readBytes reads n bytes. It first reads an eighth of a long string, so that a length alone cannot make
+// the server allocate much. The rest then goes from the socket to its final place.
+func (c *connection) readBytes(n int) (data []byte, err error) {
+	const growth = 8
+	var start []byte
+	if n > max(lineMax, growth*c.in.Buffered()) {
+		if start, err = c.readBytes(n / growth); err != nil {
 			return nil, err
 		}
-		if keep {
-			arg = append(arg, part...)
-		}
-		n -= len(part)
-		c.in.Discard(len(part))
+	}
+	data = make([]byte, n)
+	copy(data, start)
+	_, err = io.ReadFull(c.in, data[len(start):])
+	return data, err
+}
+
+// argument reads or skips a bulk string.
+func (c *connection) argument(n int, keep bool) (arg []byte, err error) {
+	if keep {
+		arg, err = c.readBytes(n)
+	} else {
+		_, err = c.in.Discard(n)
+	}
+	if err != nil {
+		return nil, err
 	}
 	if end, err := c.in.Peek(2); err != nil {
 		return nil, err

@@ -17,26 +17,30 @@ import (
 // alone starts a server without others, and returns its address for clients.
 func alone(t *testing.T, password string) string { return aloneWithin(t, password, time.Hour) }
 
-func aloneWithin(t *testing.T, password string, idleTimeout time.Duration) string {
+// newLoneServer returns the leader of a cluster of one, without a listener.
+func newLoneServer(t *testing.T, password string) *server {
 	db := newDatabase()
 	node, err := raft.New(raft.Config{ID: 1, Voters: []uint64{1}}, db, &storage.Memory{}, new(transport.Network).Endpoint(1))
 	if err != nil {
 		t.Fatal(err)
 	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		listener.Close()
-		node.Close()
-	})
+	t.Cleanup(func() { node.Close() })
 	for !node.State().HasLeader {
 		time.Sleep(10 * time.Millisecond)
 	}
 	s := newServer(node, db, access{password: password})
-	s.idleTimeout = idleTimeout
 	close(s.located)
+	return s
+}
+
+func aloneWithin(t *testing.T, password string, idleTimeout time.Duration) string {
+	s := newLoneServer(t, password)
+	s.idleTimeout = idleTimeout
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { listener.Close() })
 	go s.accept(listener, nil)
 	return listener.Addr().String()
 }

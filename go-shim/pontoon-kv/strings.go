@@ -2,6 +2,7 @@ package main
 
 import (
 	"math"
+	"slices"
 	"strconv"
 )
 
@@ -13,7 +14,18 @@ func (d view) bulk(key []byte) reply {
 }
 
 // store sets a key to an argument of a command.
-func (d view) store(key, data []byte, expires int64) { d.put(key, value{owned(key, data), expires}) }
+func (d view) store(key, data []byte, expires int64) {
+	if !fillsEntry(len(data), d.entryBytes) {
+		data = owned(key, data)
+	}
+	d.put(key, value{slices.Clip(data), expires})
+}
+
+// fillsEntry reports whether a value may stay in the memory of its entry, which the state machine owns.
+// The rest of the entry and Go's rounding to pages of 8 KiB then waste at most 4 %.
+func fillsEntry(valueBytes, entryBytes int) bool {
+	return valueBytes >= 256<<10 && entryBytes-valueBytes <= 1<<10
+}
 
 func (d view) mget(args [][]byte) reply {
 	values := make([]reply, len(args)-1)

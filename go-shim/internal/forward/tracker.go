@@ -65,7 +65,8 @@ type Batch struct {
 // Tracker is the sender's side. The zero value is ready. Its methods may be called from any
 // goroutine, but only one may call Take.
 type Tracker struct {
-	count atomic.Int64 // calls that are not settled
+	count    atomic.Int64 // calls that are not settled
+	resuming atomic.Int64 // calls that are settled and whose Wait has not returned
 
 	mu      sync.Mutex
 	bytes   uint64
@@ -99,7 +100,7 @@ func (t *Tracker) Add(command []byte) *Call {
 	return c
 }
 
-// Wait returns the call's result, or the error of ctx.
+// Wait returns the call's result, or the error of ctx. It must be called once for each call.
 func (t *Tracker) Wait(ctx context.Context, c *Call) (any, error) {
 	select {
 	case <-c.done:
@@ -108,7 +109,19 @@ func (t *Tracker) Wait(ctx context.Context, c *Call) (any, error) {
 		defer t.mu.Unlock()
 		t.settle(c, nil, ctx.Err())
 	}
+	t.resuming.Add(-1)
 	return c.value, c.err
+}
+
+// IsResuming reports whether a call has its outcome, and its Wait has not returned yet.
+func (t *Tracker) IsResuming() bool { return t.resuming.Load() > 0 }
+
+// IsCompleting reports whether a call is resuming, or waits for an entry up to index delivered.
+func (t *Tracker) IsCompleting(delivered uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	next := front(&t.placed)
+	return t.IsResuming() || (next != nil && next.Index <= delivered)
 }
 
 func (t *Tracker) settle(c *Call, value any, err error) {
@@ -121,6 +134,7 @@ func (t *Tracker) settle(c *Call, value any, err error) {
 	c.settled, c.command, c.value, c.err = true, nil, value, err
 	t.bytes -= c.size
 	t.count.Add(-1)
+	t.resuming.Add(1)
 	close(c.done)
 }
 
@@ -276,6 +290,9 @@ func (t *Tracker) applied(index, term uint64, isCommand bool, command []byte, va
 		} else {
 			t.settle(c, nil, ErrSuperseded)
 		}
+	}
+	if t.batches == [Lanes]*Batch{} {
+		return // usually the receipt comes first, and the command needs no hash
 	}
 	hash := maphash.Bytes(seed, command)
 	for _, b := range t.batches {
