@@ -30,6 +30,8 @@ impl Scenario {
         let term = current_term(cluster);
         let mut backlog: Option<Probe> = None;
         let mut has_caught_up = false;
+        let mut has_installed_both = true;
+        let snapshot_index = |cluster: &Cluster| cluster.status(follower).map(|status| status.snapshot_index);
         for _ in 0..2 {
             cluster
                 .trace
@@ -42,14 +44,15 @@ impl Scenario {
             backlog = self.apply_entries(cluster, leader, BACKLOG_ENTRIES);
             self.network.mend();
             self.step_until(cluster, |_, cluster| match_index(cluster, leader, follower) >= missed);
+            // The size of an entry on disk is an estimate, so even a short tail may hold the missed one.
+            has_installed_both &= snapshot_index(cluster) >= missed;
         }
 
-        let snapshot_index = |cluster: &Cluster| cluster.status(follower).map(|status| status.snapshot_index);
         let installed = snapshot_index(cluster);
         self.take_snapshot(cluster, leader);
         self.recover(cluster);
         // A new leader knows nothing of the earlier transfers.
-        if !has_caught_up && current_term(cluster) == term {
+        if has_installed_both && !has_caught_up && current_term(cluster) == term {
             cluster.check(liveness::require(snapshot_index(cluster) == installed, || {
                 format!("{} needs a third snapshot (rule 94)", name(follower))
             }));
