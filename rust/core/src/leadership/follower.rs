@@ -142,6 +142,9 @@ impl Follower {
         let Follower { progress, pace, .. } = self;
         let prev = progress.next_index - 1;
         match progress.mode {
+            Mode::Replicate if pace.sends_commit_alone(config, progress, now_ms, commit) => Request::Heartbeat {
+                prev: progress.announceable_index(config),
+            },
             Mode::Replicate if prev < last_index && progress.has_room(config) => Request::Entries { prev },
             Mode::Replicate => Request::Heartbeat {
                 prev: progress.heartbeat_index(config, commit),

@@ -86,11 +86,30 @@ impl Pace {
         }
         match self.commit_due_ms {
             Some(commit_due_ms) if progress.lacks_commit(config, commit) => {
-                let is_awaited = progress.commit_sent < self.awaited_index;
-                if is_awaited { 0 } else { due_ms.min(commit_due_ms) }
+                if self.awaits_commit(progress) {
+                    0
+                } else {
+                    due_ms.min(commit_due_ms)
+                }
             }
             _ => due_ms,
         }
+    }
+
+    fn awaits_commit(&self, progress: &Progress) -> bool {
+        progress.commit_sent < self.awaited_index
+    }
+
+    /// Whether an awaited commit goes without the new entries, because those are not due yet (rule 104).
+    /// Sent so soon, they could overtake the previous ones, and the follower would reject them.
+    pub(super) fn sends_commit_alone(&self, config: &Config, progress: &Progress, now_ms: u64, commit: Index) -> bool {
+        if self.is_urgent || !self.awaits_commit(progress) || !progress.lacks_commit(config, commit) {
+            return false;
+        }
+        progress.inflight() > 0
+            && self
+                .data_sent_ms
+                .is_some_and(|at_ms| now_ms < at_ms + config.coalesce_ms)
     }
 
     /// Whether entries or a chunk may be sent again, because no reply to the last ones is expected

@@ -358,3 +358,20 @@ fn rule_104_only_a_waiting_follower_learns_of_the_commit_immediately() {
         }
     }
 }
+
+/// Rule 104: entries that follow each other closely may be reordered, so they keep their pace.
+#[test]
+fn rule_104_an_awaited_commit_does_not_hurry_new_entries() {
+    let mut server = server().tune(|c| c.coalesce_ms = 30).lead();
+    server.is_acked_by(2).is_acked_by(3);
+    server.raft.propose(server.now_ms, "forwarded".into()).unwrap();
+    server.raft.expedite_commit(server.now_ms, 2);
+    let seq = server.work().append_to(2).seq;
+    server.waits(30).proposes("in flight");
+    server.proposes("held back");
+    server.sent();
+    server.hears(matched(1, seq, 1));
+    let notice = server.append_to(2);
+    assert_eq!((notice.leader_commit, notice.entries.len()), (1, 0));
+    assert_eq!(server.waits(30).append_to(2).entries.len(), 1);
+}
