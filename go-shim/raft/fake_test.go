@@ -262,7 +262,7 @@ func onFake(t *testing.T, f func(n *Node, machine *fake, h *host)) {
 		machine := &fake{T: t, deadline: 100}
 		machine.state.Role, machine.state.Term = core.Leader, 1
 		h := &host{}
-		n := newNode(&Config{Profile: ProfileLab}, h, h, h, machine, nil)
+		n := newNode(&Config{Profile: ProfileLab}, h, describeStorage(h), h, machine, nil)
 		n.run(nil)
 		f(n, machine, h)
 		n.Close()

@@ -5,11 +5,11 @@ import "pontoon.dev/go-shim/internal/snapdir"
 // releaseKeptEntries makes sure that the entries behind the snapshot, which only save a follower a download,
 // take no space that the log or a new file needs. The core learns of the loss when it loads them.
 func (n *Node) releaseKeptEntries(neededBytes uint64) {
-	if n.log == nil {
+	if n.storage.Log == nil {
 		return
 	}
-	if free, reserve := snapdir.Space(n.log.Dir(), n.replica.logReserveMax()); free < max(reserve, neededBytes) {
-		_ = n.log.Shrink() // the next check tries again
+	if free, reserve := snapdir.Space(n.storage.Log.Dir(), n.replica.logReserveMax()); free < max(reserve, neededBytes) {
+		_ = n.storage.Log.Shrink() // the next check tries again
 	}
 }
 

@@ -8,19 +8,13 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
-	"pontoon.dev/go-shim/internal/disklog"
 )
 
 // On a storage.Group, entries leave memory once they are committed and durable. The loader reads them
 // again for the FSM after a start, and for a follower that is behind.
 
-const (
-	// logCacheBytes limits the committed entries that stay in memory because the FSM or a follower has yet to
-	// take them. It equals the default of Config.MaxInflightBytes.
-	logCacheBytes = 16 << 20
-	// loadPause is the time after a failed read until the next one.
-	loadPause = 100 * time.Millisecond
-)
+// loadPause is the time after a failed read until the next one.
+const loadPause = 100 * time.Millisecond
 
 // loaderState is the replica's side of the loader.
 type loaderState struct {
@@ -28,30 +22,6 @@ type loaderState struct {
 	isBusy      bool
 	failedIndex uint64 // where the latest failed read began
 	failure     error  // why it failed; nil once that entry was read
-}
-
-// loadStored returns the content of a storage. Unless it keeps the whole log in memory, each run of
-// committed commands is one entry, with the index of the last. So an entry's position does not give its index.
-func loadStored(storage Storage) (stored Stored, err error) {
-	if log := disklog.Of(storage); log == nil {
-		stored, err = storage.Load()
-	} else {
-		var outline core.Stored
-		outline, err = log.Outline()
-		stored = storedOf(&outline)
-	}
-	if err != nil {
-		return Stored{}, fmt.Errorf("raft: loading from storage: %w", err)
-	}
-	return stored, nil
-}
-
-// makeCore creates a core from the result of loadStored.
-func makeCore(config core.Config, storage Storage, stored *core.Stored) (*core.Node, error) {
-	if disklog.Of(storage) != nil {
-		config.LogCacheBytes, stored.IsOutline = logCacheBytes, true
-	}
-	return core.Make(config, stored, 0)
 }
 
 // startLoad starts the loader if the core needs entries from the disk.
@@ -74,7 +44,7 @@ func (r *replica) startLoad() {
 func (n *Node) load(load core.Load) {
 	r, isLoaded := n.replica, false
 	var rejection error
-	err := n.log.Read(load, func(entries core.Loaded) {
+	err := n.storage.Log.Read(load, func(entries core.Loaded) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if r.err == nil && !entries.IsEmpty() {

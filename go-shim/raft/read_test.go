@@ -33,7 +33,7 @@ func (l *leaderless) Reads() ([]core.Read, error) {
 func TestNobodyAsksForReadsThatWereGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, h := &leaderless{fake: &fake{T: t, deadline: 1 << 40}}, &host{}
-		n := newNode(&Config{Profile: ProfileLab}, h, h, h, l, nil)
+		n := newNode(&Config{Profile: ProfileLab}, h, describeStorage(h), h, l, nil)
 		n.replica.reads.id = 0
 		n.run(nil)
 		defer n.Close()
@@ -67,7 +67,7 @@ func (u *unapplied) Reads() ([]core.Read, error) {
 func TestAbandonedReadsAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u, h := &unapplied{leaderless: leaderless{fake: &fake{T: t, deadline: 1 << 40}}}, &host{}
-		n := newNode(&Config{Profile: ProfileLab}, h, h, h, u, nil)
+		n := newNode(&Config{Profile: ProfileLab}, h, describeStorage(h), h, u, nil)
 		n.replica.reads.id = 0
 		n.run(nil)
 		for range 100 {

@@ -23,7 +23,7 @@ import (
 // A server whose DurableFSM has reached the snapshot's index can run without the file, and writes a
 // new one when needed. CheckSnapshot may report the old file until that server's next snapshot.
 func CheckSnapshot(storage Storage, snapshotDir string) (path string, err error) {
-	stored, err := loadStored(storage)
+	stored, err := describeStorage(storage).loadOutline()
 	if err != nil {
 		return "", err
 	}

@@ -15,7 +15,8 @@ import "pontoon.dev/go-shim/internal/core"
 //	func (s *MyStorage) CheckFiles() error // fails if the files were deleted
 type Storage interface {
 	// Load returns the state that all calls of Save so far have produced, including the calls before
-	// a restart. It returns the zero Stored if nothing was ever saved. raft.New calls it once.
+	// a restart. It returns the zero Stored if nothing was ever saved. raft.New calls it once, except on
+	// a storage.Group, from which the node reads entries as it needs them.
 	Load() (Stored, error)
 
 	// Save makes a change durable before it returns. After a crash at any moment, Load must return

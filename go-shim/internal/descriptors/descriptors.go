@@ -94,7 +94,3 @@ func (w *Waiter) Shortage() error {
 	}
 	return w.cause
 }
-
-// Give gives w to a storage that is or embeds a storage.Group, and does nothing with any other. The Group
-// waits inside Save, so a type that wraps it still sees one call for each change. Package storage sets it.
-var Give = func(storage any, w *Waiter) {}

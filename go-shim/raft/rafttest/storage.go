@@ -7,23 +7,20 @@ import (
 	"sync"
 	"time"
 
-	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
 )
 
 var errCrashed = errors.New("rafttest: the server crashed during the write")
 
-//lint:ignore U1000 raft.New finds its method by type assertion
-type durable = hook.Durable
-
 // Storage is a raft.Storage that can be slow, fail and crash. The zero value is empty and has no
 // fault. Its methods may be called from any goroutine.
 type Storage struct {
 	// Backend is the underlying storage that holds the data. If it is nil, a storage.Memory is used.
+	// If it is a storage.Group, the node reads old entries from the disk, as it does in production.
 	Backend raft.Storage
 
-	durable //lint:ignore U1000 see the type
+	tag     //lint:ignore U1000 see the type
 	memory  storage.Memory
 	mu      sync.Mutex
 	err     error
@@ -38,12 +35,15 @@ func (s *Storage) backend() raft.Storage {
 	return &s.memory
 }
 
+func (s *Storage) failure() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.err
+}
+
 // Load implements raft.Storage.
 func (s *Storage) Load() (raft.Stored, error) {
-	s.mu.Lock()
-	err := s.err
-	s.mu.Unlock()
-	if err != nil {
+	if err := s.failure(); err != nil {
 		return raft.Stored{}, err
 	}
 	return s.backend().Load()

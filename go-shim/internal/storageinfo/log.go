@@ -1,10 +1,11 @@
-// Package disklog lets package raft read old entries from a storage.Group, so that they need not stay
-// in memory.
-package disklog
+package storageinfo
 
 import "pontoon.dev/go-shim/internal/core"
 
-// Log is one node's log on disk. Its methods may be called during a Save.
+// SegmentBytes is the size of a log file.
+const SegmentBytes = 16 << 20
+
+// Log is one node's log on disk, from which it reads old entries. Its methods may be called during a Save.
 type Log interface {
 	// Outline returns the stored state without the committed commands, as core.Store.Outline does.
 	Outline() (core.Stored, error)
@@ -18,9 +19,6 @@ type Log interface {
 	Shrink() error
 	// Dir returns the directory of the log's files.
 	Dir() string
+	// SegmentBytes returns the constant, or less in a test. The node's cache and default trigger scale with it.
+	SegmentBytes() uint64
 }
-
-// Of returns the Log of a storage, or nil if the node must keep the whole log in memory. A type that
-// embeds a storage.Group has none, because its own Save and Load may transform the entries, for example
-// to encrypt them. Package storage sets it.
-var Of = func(storage any) Log { return nil }

@@ -1,0 +1,52 @@
+package raft
+
+import (
+	"fmt"
+	"log/slog"
+
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/storageinfo"
+)
+
+// describedStorage is a Storage and what it can do besides Load and Save.
+type describedStorage struct {
+	Storage
+	storageinfo.Info
+}
+
+func describeStorage(storage Storage) describedStorage {
+	return describedStorage{storage, storageinfo.Of(storage)}
+}
+
+// loadOutline returns the content of the storage. If the log stays on disk, each run of committed commands
+// is one entry, with the index of the last. Unlike with Load, an entry's position then does not give its index.
+func (s describedStorage) loadOutline() (stored Stored, err error) {
+	if s.Log == nil {
+		stored, err = s.Load()
+	} else {
+		var outline core.Stored
+		outline, err = s.Log.Outline()
+		stored = storedOf(&outline)
+	}
+	if err != nil {
+		return Stored{}, fmt.Errorf("raft: loading from storage: %w", err)
+	}
+	return stored, nil
+}
+
+// makeCore creates a core from the result of loadOutline. Its cache has the size of a log file, which
+// equals the default of Config.MaxInflightBytes.
+func (s describedStorage) makeCore(config core.Config, stored *core.Stored) (*core.Node, error) {
+	if s.Log != nil {
+		config.LogCacheBytes, stored.IsOutline = uint(s.Log.SegmentBytes()), true
+	}
+	return core.Make(config, stored, 0)
+}
+
+// warnOfDiscardedEnd repeats a warning that storage.Open has given to slog.Default, if the node has
+// another logger. It is logged even if New fails, because the next Open finds an intact log.
+func (c *Config) warnOfDiscardedEnd(warning string) {
+	if warning != "" && c.Logger != nil && c.Logger != slog.Default() {
+		c.Logger.Warn("storage: "+warning, "id", c.ID)
+	}
+}
