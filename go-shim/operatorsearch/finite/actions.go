@@ -92,7 +92,11 @@ func (w *world) surge(s search.Step) {
 
 // outgrow makes the running servers discard the log that they have now.
 func (w *world) outgrow() {
-	w.write(3, snapshotBytes)
+	count := 3
+	if w.isOnDisk && !w.isDurable {
+		count += int(w.stateBytes / 2 / snapshotBytes) // the default trigger grows with the state
+	}
+	w.write(count, snapshotBytes)
 	search.Eventually(2*w.saveTime, w.timeout, func() bool {
 		return !slices.ContainsFunc(w.running(), func(s *server) bool { return s.fsm.isWriting() })
 	})

@@ -26,6 +26,7 @@ type disk struct {
 	host     *host
 	dir      string
 	transfer transfer
+	realLog
 
 	isFrozen      atomic.Bool // its server is dead, so nothing is written
 	isTight       atomic.Bool // it has less than its usual capacity
@@ -34,7 +35,7 @@ type disk struct {
 	hasLostLog    atomic.Bool // and so is its log
 
 	mu            sync.Mutex
-	log           storage.Memory
+	log           raft.Storage
 	snapshotIndex uint64
 	snapshotData  []byte
 	entryBytes    []int64 // of the entries after the snapshot
@@ -51,7 +52,7 @@ func (w *world) logBytesMax(carried int64) int64 {
 
 // capacity is the size of a disk that has just enough room for the bounds.
 func (w *world) capacity() int64 {
-	return (int64(w.filesMax())*w.stateBytes + w.logBytesMax(0)) * 10 / 9
+	return (int64(w.filesMax())*w.stateBytes + w.logFilesMax()) * 10 / 9
 }
 
 // replaceDisk gives a stopped server an empty disk.
@@ -59,22 +60,42 @@ func (h *host) replaceDisk() {
 	dir, err := os.MkdirTemp(h.world.root, h.address)
 	search.Must(err)
 	dir = filepath.Join(dir, "snapshots")
-	d := &disk{Disk: simdisk.New(dir, h.world.capacity()), host: h, dir: dir}
+	d := &disk{Disk: simdisk.New(dir, h.world.capacity()), host: h, dir: dir, log: &storage.Memory{}}
 	d.transfer.host, d.transfer.disk, h.disk = h, d, d
-	unmount := volume.Mount(dir, d)
+	unmount, unmountLog := volume.Mount(dir, d), volume.Mount(d.logDir(), d)
 	h.world.watchers.Go(func() {
 		<-h.world.ctx.Done()
 		unmount()
+		unmountLog()
 	})
 }
 
 // Load implements raft.Storage.
 func (d *disk) Load() (raft.Stored, error) {
+	d.noteStart()
+	return d.log.Load()
+}
+
+func (d *disk) noteStart() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	_, d.loaded = d.Usage()
-	d.carried = 0
-	return d.log.Load()
+	d.loaded, d.carried = sum(d.entryBytes), 0
+}
+
+func sum(sizes []int64) (total int64) {
+	for _, size := range sizes {
+		total += size
+	}
+	return total
+}
+
+// charge sets the space that the log takes, unless that does not fit.
+func (d *disk) charge(bytes int64) error {
+	err := d.Charge(bytes)
+	if err != nil {
+		d.hasOverflowed.Store(d.isTight.Load())
+	}
+	return err
 }
 
 // CheckFiles is the optional method of a raft.Storage.
@@ -100,15 +121,14 @@ func (d *disk) Save(change *raft.Change) error {
 	for _, entry := range change.Entries {
 		sizes = append(sizes, int64(len(entry.Data))+32)
 	}
-	var total int64
-	for _, size := range sizes {
-		total += size
-	}
+	total := sum(sizes)
 	if d.isFrozen.Load() {
 		return errKilled
-	} else if err := d.Charge(total); err != nil {
-		d.hasOverflowed.Store(d.isTight.Load())
-		return err
+	}
+	if !w.isOnDisk {
+		if err := d.charge(total); err != nil {
+			return err
+		}
 	}
 	if s := d.host.server.Load(); s != nil && s.fsm.isRestoring.Load() {
 		d.carried = total - d.loaded
@@ -125,7 +145,10 @@ func (d *disk) Save(change *raft.Change) error {
 			w.Violate(bounds, "the log is replaced by a file that is not durable", "%v: %s", d.host, name)
 		}
 	}
-	return d.log.Save(change)
+	if err := d.log.Save(change); err != nil || !w.isOnDisk {
+		return err
+	}
+	return d.chargeFiles() // only the store knows whether it could reuse a file
 }
 
 // mayExceedLogLimit is true while snapshots fail.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/internal/storageinfo"
 	"pontoon.dev/go-shim/operatorsearch/internal/search"
 	"pontoon.dev/go-shim/raft"
 )
@@ -32,6 +33,7 @@ const (
 
 // setup describes the cluster of a plan.
 type setup struct {
+	logSetup
 	size                  int
 	isDurable             bool
 	isUnguarded           bool // see search.Plan
@@ -51,16 +53,17 @@ var choices = [][]string{
 	{"0", "20", "0", "120"},                         // seconds to write a snapshot
 	{"0", "20", "0", "120"},                         // seconds to restore one
 	{"10", "10", "10", "10", "10", "10", "10", "2"}, // seconds of election timeout
-	search.Numbers(64),                              // the seed of the timeouts
+	search.Numbers(64),                              // the seed of the timeouts, which also selects the logSetup
 }
 
 // library has the calls that the tests replace to plant a fault.
 type library struct {
 	start  func(raft.Config, raft.FSM, raft.Storage, raft.Transport) (*raft.Node, error)
 	health func(*raft.Node) error
+	log    func(storageinfo.Log) storageinfo.Log
 }
 
-var pontoon = library{raft.New, (*raft.Node).Health}
+var pontoon = library{raft.New, (*raft.Node).Health, func(log storageinfo.Log) storageinfo.Log { return log }}
 
 // mode returns the search of a library.
 func mode(library library) search.Mode {
@@ -72,7 +75,7 @@ func mode(library library) search.Mode {
 			s := setup{
 				size: p.Number(0), isDurable: p.Setup[1] == "durable", stateBytes: int64(p.Number(2)) << 10, bytesPerSecond: p.Number(3) << 10,
 				saveTime: seconds(4), restoreTime: seconds(5), timeout: seconds(6), seed: uint64(p.Number(7)),
-				isUnguarded: p.IsUnguarded,
+				isUnguarded: p.IsUnguarded, logSetup: logSetupOf(uint64(p.Number(7))),
 			}
 			return search.Simulate(t, func(o *search.Outcome, root string) { newWorld(s, library, o, root).run(p.Steps) })
 		},

@@ -60,9 +60,16 @@ func (h *host) start() {
 		SnapshotDir: s.disk.dir, SnapshotBytes: snapshotBytes, MaxBacklogBytes: backlogBytes, MaxAppendBytes: appendBytes,
 		ElectionTimeoutMin: w.timeout / 2, ElectionTimeoutMax: w.timeout, HeartbeatInterval: w.timeout / 8,
 	}
+	if w.isOnDisk {
+		config.SnapshotBytes, config.LogTailBytes = 0, w.tailBytes // the default is snapshotBytes at this scale
+	}
 	group, committed := s.tcp.Group(1), w.lastAcknowledged()
 	s.disk.FailSync(0) // New would fail
-	if s.node, err = w.library.start(config, s.newFSM(), s.disk, &wire{group, s}); err != nil {
+	if err = s.disk.openLog(); err == nil {
+		s.node, err = w.library.start(config, s.newFSM(), s.disk, &wire{group, s})
+	}
+	if err != nil {
+		s.disk.closeLog()
 		s.tcp.Close()
 		w.Violate(progress, "a server does not start", "%v: %v", h, err)
 		return
@@ -73,6 +80,9 @@ func (h *host) start() {
 	w.watchers.Go(func() { s.watchStart(committed) })
 	w.watchers.Go(s.watchFiles)
 	w.watchers.Go(s.watchLeadership)
+	if log := s.disk.onDisk; log != nil {
+		w.watchers.Go(func() { s.watchKeptEntries(log) })
+	}
 }
 
 // kill stops a server as a signal does: its files stay as they are.
@@ -101,6 +111,7 @@ func (s *server) close() {
 	s.server.Store(nil)
 	err := s.node.Close()
 	s.tcp.Close()
+	s.disk.closeLog()
 	s.fsm.checkClosed()
 	if errors.Is(err, errKilled) || errors.Is(err, syscall.ENOSPC) && s.disk.hasOverflowed.Swap(false) || err != nil && s.disk.hasVanished.Load() {
 		s.world.Note("%v has stopped: %v", s, err)

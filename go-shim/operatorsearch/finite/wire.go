@@ -70,7 +70,7 @@ func (s *server) checkMemory(after uint64) {
 			}
 		}
 	}
-	if kept := bytesUpTo(compacted) - bytesUpTo(after); kept > max(4*snapshotBytes, 1<<20)+w.stateBytes+commandBytes {
+	if kept := bytesUpTo(compacted) - bytesUpTo(after); kept > w.keptBytesMax() {
 		w.Violate(bounds, "a leader's memory grows beyond its bound", "%v has kept %d KiB of entries", s, kept>>10)
 	}
 }

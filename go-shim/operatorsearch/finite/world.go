@@ -82,12 +82,14 @@ func (w *world) run(steps []search.Step) {
 	w.ctx, cancel = context.WithCancel(context.Background())
 	w.Note("bootstrap %d servers; durable FSM: %v; state: %d KiB; links: %d KiB/s; Save: %v; Restore: %v; election timeout: %v",
 		w.size, w.isDurable, w.stateBytes>>10, w.bytesPerSecond>>10, w.saveTime, w.restoreTime, w.timeout)
+	w.Note("logs: %+v", w.logSetup)
 	var initial []raft.Member
 	for _, h := range w.hosts[:w.size] {
 		initial = append(initial, h.member())
 	}
 	for _, h := range w.hosts[:w.size] {
 		h.replaceDisk()
+		search.Must(h.disk.openLog())
 		search.Must(raft.Bootstrap(h.disk, initial...))
 		h.start()
 	}
@@ -151,6 +153,15 @@ func (w *world) disturb(fault func()) {
 	w.locked(func() { w.lastFault = time.Now().Add(24 * time.Hour) })
 	fault()
 	w.locked(func() { w.lastFault = time.Now() })
+}
+
+// noteFault notes a fault that takes no time.
+func (w *world) noteFault() {
+	w.locked(func() {
+		if now := time.Now(); w.lastFault.Before(now) {
+			w.lastFault = now
+		}
+	})
 }
 
 func (w *world) running() (servers []*server) {

@@ -19,12 +19,16 @@ import (
 type nodes struct {
 	*world
 	network *rafttest.Network
-	logs    [newcomer + 1]*storage.Memory
+	logs    [newcomer + 1]raft.Storage
 	started [newcomer + 1]*raft.Node
+	cleanUp func(func())
 }
 
+// newLog returns an empty log for the host that has this directory.
+var newLog = func(*nodes, string) raft.Storage { return &storage.Memory{} }
+
 func newNodes(w *world, c *rafttest.Cluster) hosts {
-	n := &nodes{world: w, network: c.Network}
+	n := &nodes{world: w, network: c.Network, cleanUp: c.Cleanup}
 	n.network.SetLinks(rafttest.Link{Delay: time.Millisecond})
 	for host := range newcomer {
 		n.wipe(host + 1)
@@ -36,7 +40,7 @@ func member(host uint64) raft.Member { return raft.Member{ID: host, Address: raf
 
 func (n *nodes) wipe(host uint64) {
 	n.must(os.RemoveAll(filepath.Join(n.root, rafttest.Address(host))))
-	n.logs[host] = &storage.Memory{}
+	n.logs[host] = newLog(n, filepath.Join(n.root, rafttest.Address(host)))
 	if host != newcomer && n.started[host] == nil {
 		n.must(raft.Bootstrap(n.logs[host], member(leader), member(follower), member(bystander)))
 	}

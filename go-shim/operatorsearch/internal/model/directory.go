@@ -36,6 +36,9 @@ type directory struct {
 	disk  *storage.Disk // nil unless the driver has opened it
 	log   raft.Storage  // nil if the mirror is the only log
 
+	logSeed uint64 // selects the faults of that log
+	unmount func() // of its volume; nil if it has none
+
 	user      uint64      // the ID of the running server
 	owner     uint64      // the ID of the first server that wrote to it
 	cluster   *cluster    // nil until it belongs to one
@@ -58,6 +61,7 @@ type directory struct {
 
 func (w *world) newDirectory() *directory {
 	d := &directory{world: w, path: filepath.Join(w.root, fmt.Sprint(len(w.directories))), mirror: &storage.Memory{}, needsTrial: true}
+	d.logSeed = w.logSeed + uint64(len(w.directories))
 	d.everSaved = map[position]string{}
 	w.directories = append(w.directories, d)
 	return d
@@ -71,6 +75,9 @@ func (d *directory) snapshotDir() string {
 }
 
 func (d *directory) close() {
+	if d.unmount != nil {
+		d.unmount()
+	}
 	if d.disk != nil {
 		must(d.disk.Close())
 		d.disk, d.log = nil, nil
@@ -135,7 +142,7 @@ func (d *directory) copy(withLog bool) *directory {
 	c.owner, c.cluster, c.isFounder, c.isDamaged = d.owner, d.cluster, d.isFounder, d.isDamaged
 	c.mirror, c.commitIndex, c.applied = d.mirror.Copy(), d.commitIndex, slices.Clone(d.applied)
 	c.hasData.Store(d.hasData.Load())
-	c.spelling, c.hasLongSegment = d.spelling, d.hasLongSegment
+	c.spelling = d.spelling
 	for _, name := range d.files() {
 		if withLog || !strings.HasPrefix(name, "log") {
 			c.write(name, d.read(name))

@@ -3,7 +3,6 @@ package model
 import (
 	"bytes"
 	"context"
-	_ "embed"
 	"errors"
 	"maps"
 	"os"
@@ -16,30 +15,25 @@ import (
 	peers "pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/internal/volume"
 	"pontoon.dev/go-shim/operatorsearch/internal/search"
+	"pontoon.dev/go-shim/storage"
 )
 
 // place is what the driver of package cluster knows about a directory.
 type place struct {
-	host           *host // where its server last ran
-	spelling       int   // of that host's address
-	hasRun         bool  // since the members of its cluster were last seen
-	hasLongSegment bool  // which makes a trial recovery too costly
-	hasDialed      atomic.Bool
+	host      *host // where its server last ran
+	spelling  int   // of that host's address
+	hasRun    bool  // since the members of its cluster were last seen
+	hasDialed atomic.Bool
 }
 
-// emptyManifest is the manifest of a log without any record, whose only segment, log-1, has 64 KiB.
-//
-//go:embed testdata/manifest
-var emptyManifest string
-
-// newDisk returns an empty directory. Every start reads the log's segment several times, and a new one has
-// 16 MiB. So in most plans the directory already has an empty log with a small segment.
+// newDisk returns an empty directory. Unless the plan has blank disks, every other one has an empty log, as
+// after a start that has failed.
 func (w *peersWorld) newDisk() *directory {
 	d := w.newDirectory()
-	d.hasLongSegment = w.hasBlankDisks
-	if !d.hasLongSegment {
-		d.write("log/manifest", file{emptyManifest, int64(len(emptyManifest))})
-		d.write("log/log-1", file{"", 64 << 10})
+	if !w.hasBlankDisks && d.logSeed%2 == 0 {
+		disk, err := storage.Open(filepath.Join(d.path, "log"))
+		must(err)
+		must(disk.Close())
 	}
 	return d
 }
@@ -219,7 +213,6 @@ func (w *peersWorld) recover(s step) {
 		}
 		w.Note("restore the backup at %s", to.address)
 		dir, writes = w.newDirectory(), w.backup.writes
-		dir.hasLongSegment = true
 		dir.hasData.Store(true)
 		_, err = peers.Restore(dir.path, to.address, bytes.NewReader(w.backup.stream))
 	} else if len(writes) > 0 {

@@ -30,9 +30,7 @@ var raftTiming = timing{
 }
 
 var (
-	// Opening a disk reads 16 MiB, so a storage in memory that keeps the commit index as a disk does
-	// takes most of its share.
-	storages      = []string{withCommit, inMemory, noCommit, withCommit, inMemory, onDisk, withCommit, noCommit}
+	storages      = []string{onDisk, inMemory, noCommit, onDisk, onDisk, onDisk, withCommit, onDisk}
 	snapshotForms = []string{asBytes, asFiles, asDurable}
 )
 
@@ -71,6 +69,7 @@ func raftMode(library raftLibrary) search.Mode {
 				seed := uint64(p.Number(3)) // of election timeouts and links
 				w := &raftWorld{library: library, random: rand.New(rand.NewPCG(seed, 0)), network: rafttest.NewNetwork(seed), applicants: map[applicant]bool{}}
 				w.world = &world{Outcome: o, timing: raftTiming, driver: w, size: p.Number(0), storage: p.Setup[1], snapshots: p.Setup[2], root: root, licenses: math.MaxInt}
+				w.logSeed = seed
 				w.setGuards(p)
 				w.roles = rolesOf(p)
 				w.bootstrap()
@@ -153,16 +152,16 @@ func (w *raftWorld) config(id uint64, dir *directory) raft.Config {
 	}
 }
 
-// open opens the log on disk. That is slow, so the log stays open between two runs of its server,
-// unless files are deleted.
+// open opens the log on disk, as a new process does.
 func (w *raftWorld) open(d *directory) (err error) {
-	if w.storage == onDisk && d.disk == nil {
-		d.disk, err = w.library.open(filepath.Join(d.path, "log"))
+	if w.storage != onDisk {
+		return nil
 	}
-	if d.disk != nil {
-		d.log = d.disk.Group(1)
+	d.close()
+	if d.disk, err = w.library.open(filepath.Join(d.path, "log")); err != nil {
+		return err
 	}
-	return err
+	return d.shareLog()
 }
 
 // start starts a host's server as a service does: it calls Bootstrap every time.

@@ -82,6 +82,7 @@ type world struct {
 	size      int
 	storage   string // one of storages
 	snapshots string // one of snapshotForms
+	logSeed   uint64
 	root      string // of the directories
 
 	isUnguarded bool // see search.Plan

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"pontoon.dev/go-shim/internal/simlog"
 )
 
 // Outcome is the record of one run. Its methods may be called from any goroutine.
@@ -31,6 +33,7 @@ func Simulate(t *testing.T, run func(o *Outcome, root string)) *Outcome {
 	}
 	Must(err)
 	defer os.RemoveAll(root)
+	defer simlog.UseTinySegments()()
 	o := &Outcome{counts: map[string]int{}}
 	synctest.Test(t, func(*testing.T) {
 		o.began = time.Now()
