@@ -1,8 +1,10 @@
 //! What the store needs of an operating system, and the one that there is.
 
+use std::borrow::Borrow;
 use std::fs;
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
+use std::panic::RefUnwindSafe;
 use std::path::{Path, PathBuf};
 
 use crate::manifest;
@@ -37,6 +39,8 @@ pub trait Folder {
     }
 }
 
+pub(crate) type ConcurrentFile<F> = Box<dyn Borrow<F> + Send + Sync + RefUnwindSafe>;
+
 /// An open file.
 pub trait File {
     /// Returns the file's length in bytes.
@@ -59,6 +63,19 @@ pub trait File {
     /// keeps its length. The default does nothing.
     fn deallocate(&self, _from: u64, _to: u64) -> io::Result<()> {
         Ok(())
+    }
+    /// Returns the free space of the file's volume, so that the store copies old data only where it fits. The
+    /// default is `None`, which means that it is unknown.
+    fn free_volume_bytes(&self) -> Option<u64> {
+        None
+    }
+    /// Return `Ok(Box::new(self))` if the type is `Sync`. By default, the store uses each file from one thread at a
+    /// time, so a read of the newest segment waits for a save.
+    fn into_concurrent(self) -> Result<ConcurrentFile<Self>, Self>
+    where
+        Self: Sized,
+    {
+        Err(self)
     }
 }
 
@@ -278,6 +295,15 @@ impl File for fs::File {
 
     fn sync(&self) -> io::Result<()> {
         self.sync_data()
+    }
+
+    fn free_volume_bytes(&self) -> Option<u64> {
+        let volume = rustix::fs::fstatvfs(self).ok()?;
+        (volume.f_blocks > 0).then(|| volume.f_bavail.saturating_mul(volume.f_frsize))
+    }
+
+    fn into_concurrent(self) -> Result<ConcurrentFile<Self>, Self> {
+        Ok(Box::new(self))
     }
 
     #[cfg(target_os = "linux")]

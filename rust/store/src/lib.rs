@@ -151,8 +151,12 @@
 //!
 //! A segment is released when no group needs it or any earlier segment. Its file is reused, so that the
 //! file system need not allocate new blocks. A group that rarely changes could keep old segments in use
-//! forever. To prevent that, the store copies the live data of the oldest segment to the end of the
-//! log, once the log is larger than twice its live data plus four segments.
+//! forever. To prevent that, the store copies the live data of the oldest segments to the end of the log, if
+//! that frees eight times its size plus a segment. Twice its size is enough in [`Store::shrink`], and once the log
+//! is larger than twice its live data plus four segments. Each new segment prompts at most one copy, which is one
+//! record, and is left out if the volume has no room for it.
+//!
+//! A file in which a read has failed is never reused. [`Store::retire_corrupt_files`] removes it.
 #![forbid(unsafe_code)]
 
 mod batch;

@@ -116,6 +116,7 @@ static void run(const char *directory) {
     OK(pontoon_store_keep(server.store, GROUP, first_index, NULL, 0));
     drain(&server);
     CHECK(first_index == 1 && count_readable(&server, 2) == 1);
+    OK(pontoon_store_retire_corrupt_files(server.store, NULL, 0));
     OK(pontoon_store_shrink(server.store, NULL, 0));
     CHECK(count_readable(&server, 2) == 1); /* it is in the file that the log uses anyway */
     OK(pontoon_store_keep(server.store, GROUP, UINT64_MAX, NULL, 0));

@@ -6,14 +6,14 @@ use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use pontoon_core::Index;
 
-use super::Location;
+use super::{Location, SharedFile};
 use crate::error::Error;
 use crate::group::Group;
 use crate::record::Home;
 
 /// What it takes to read a segment.
 pub(super) struct SegmentFile<F> {
-    pub(super) file: Arc<F>,
+    pub(super) file: Arc<SharedFile<F>>,
     pub(super) path: String,
     pub(super) home: Home,
 }
@@ -36,6 +36,8 @@ impl<F> Catalog<F> {
 /// Finds a store's entries from any thread, even during a save. A reader that waited for each sync could be
 /// slower than the writer, so a follower would never catch up. [`Store::locator`](super::Store::locator)
 /// returns it. It keeps the store's segment files open.
+///
+/// With your own type of file, see [`File::into_concurrent`](crate::File::into_concurrent).
 pub struct Locator<F>(Arc<RwLock<Catalog<F>>>);
 
 impl<F> Clone for Locator<F> {

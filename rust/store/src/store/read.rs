@@ -67,6 +67,12 @@ impl<F: File> Location<F> {
     /// [`Error::Io`], [`Error::Damaged`]. A save since [`Store::locate`] may have moved or discarded the
     /// entries and reused their file. So they are corrupt only if `locate` still returns an equal location.
     pub fn read(&self) -> Result<StoredEntries, Error> {
+        let SegmentFile { file, home, .. } = &*self.segment;
+        self.read_extents()
+            .inspect_err(|error| file.note_failed_read(home.segment, error))
+    }
+
+    fn read_extents(&self) -> Result<StoredEntries, Error> {
         let SegmentFile { file, path, .. } = &*self.segment;
         let length = self.extents.iter().map(|extent| extent.place.bytes as usize).sum();
         let mut found = StoredEntries {
@@ -77,7 +83,7 @@ impl<F: File> Location<F> {
         let mut start = 0;
         for extent in &self.extents {
             let end = start + extent.place.bytes as usize;
-            let read = file.read_at(extent.place.offset, &mut found.bytes[start..end]);
+            let read = file.with(|file| file.read_at(extent.place.offset, &mut found.bytes[start..end]));
             read.map_err(Error::io("read", path.clone()))?;
             let decoded = self.decode(extent, start..end, &mut found);
             decoded.ok_or_else(|| corrupt(path.clone(), extent.place))?;
@@ -229,12 +235,13 @@ impl<F: Folder> Store<F> {
         let segment = self.segment(place);
         let path = path(&self.folder, &segment.at.file_name());
         let mut bytes = vec![0; place.bytes as usize];
-        let read = segment.file.read_at(place.offset, &mut bytes);
-        read.map_err(Error::io("read", path.clone()))?;
+        let note = |error: &Error| segment.file.note_failed_read(place.segment, error);
+        let read = segment.file.with(|file| file.read_at(place.offset, &mut bytes));
+        read.map_err(Error::io("read", path.clone())).inspect_err(note)?;
         let part = Part::read(&bytes, place.offset as usize, self.home(segment));
         let body = part.and_then(|(part, _)| part.body(&bytes));
         let decoded = body.and_then(|(members, data, _)| decode(members, data));
-        decoded.ok_or_else(|| corrupt(path, place))
+        decoded.ok_or_else(|| corrupt(path, place)).inspect_err(note)
     }
 
     /// Calls `visit` for each entry after the snapshot. One extent is in memory at a time.

@@ -2,6 +2,7 @@
 
 mod access;
 mod bit_errors;
+mod copies;
 mod crashes;
 mod damage;
 mod descriptors;
@@ -13,3 +14,4 @@ mod page_cache;
 mod processes;
 mod reads;
 mod shrink;
+mod volume;
