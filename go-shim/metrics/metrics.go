@@ -42,6 +42,8 @@ var metrics = []metric{
 	{"last_index", "The index of the log's last entry.", gauge, func(s *raft.Stats) float64 { return float64(s.LastIndex) }},
 	{"snapshot_index", "The last index that the snapshot replaces.", gauge, func(s *raft.Stats) float64 { return float64(s.SnapshotIndex) }},
 	{"log_bytes", "The size of the log after the snapshot.", gauge, func(s *raft.Stats) float64 { return float64(s.StateBytes) }},
+	{"snapshot_trigger_bytes", "The size of the log at which a snapshot is due; 0 if the service decides that.", gauge,
+		func(s *raft.Stats) float64 { return float64(s.SnapshotTriggerBytes) }},
 	{"proposals_waiting", "Commands that were proposed here and are not applied yet.", gauge, func(s *raft.Stats) float64 { return float64(s.Proposals) }},
 	{"saving_seconds", "Duration of the storage write in progress; 0 if storage is idle.", gauge, func(s *raft.Stats) float64 { return s.Saving.Seconds() }},
 	{"applying_seconds", "How long the state machine has been busy with its current batch; 0 if it is idle.", gauge, func(s *raft.Stats) float64 { return s.Applying.Seconds() }},
@@ -87,6 +89,7 @@ type collector struct {
 	health                  func() error
 	descriptions            []*prometheus.Desc
 	healthy, behind, active *prometheus.Desc
+	diskFree, diskNeeded    *prometheus.Desc
 	expiry, warning         *prometheus.Desc
 }
 
@@ -114,6 +117,9 @@ func NewWithHealth(node *raft.Node, health func() error, labels prometheus.Label
 		expiry:  describe("certificate_expiry_timestamp_seconds", "When this server's certificate expires, in Unix time."),
 		behind:  describe("peer_entries_behind", "Entries that another server has not acknowledged to the leader yet.", "peer"),
 		active:  describe("peer_active", "1 if another server replies to the leader.", "peer"),
+
+		diskFree:   describe("disk_free_bytes", "The free space of the log's volume or the snapshots', whichever has less to spare."),
+		diskNeeded: describe("disk_needed_bytes", "The free space that this volume should have for the log and the next snapshot."),
 	}
 	for _, m := range metrics {
 		c.descriptions = append(c.descriptions, describe(m.name, m.help))
@@ -123,7 +129,7 @@ func NewWithHealth(node *raft.Node, health func() error, labels prometheus.Label
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(to chan<- *prometheus.Desc) {
-	for _, description := range append(c.descriptions, c.healthy, c.warning, c.expiry, c.behind, c.active) {
+	for _, description := range append(c.descriptions, c.healthy, c.warning, c.expiry, c.behind, c.active, c.diskFree, c.diskNeeded) {
 		to <- description
 	}
 }
@@ -141,6 +147,10 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	}
 	if !stats.CertificateExpiry.IsZero() {
 		to <- prometheus.MustNewConstMetric(c.expiry, gauge, float64(stats.CertificateExpiry.Unix()))
+	}
+	if stats.DiskNeededBytes > 0 {
+		to <- prometheus.MustNewConstMetric(c.diskFree, gauge, float64(stats.DiskFreeBytes))
+		to <- prometheus.MustNewConstMetric(c.diskNeeded, gauge, float64(stats.DiskNeededBytes))
 	}
 	for _, peer := range stats.Peers {
 		id := fmt.Sprint(peer.ID)

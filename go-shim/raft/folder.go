@@ -9,7 +9,7 @@ import (
 )
 
 // files makes the folder for snapshots, if there is to be one, and keeps other nodes away from it.
-func (c *Config) files(fsm FSM, transport Transport, storage describedStorage, stored *Stored) (*snapdir.Dir, error) {
+func (c *Config) files(fsm FSM, transport Transport, storage *describedStorage, stored *Stored) (*snapdir.Dir, error) {
 	if c.SnapshotDir == "" {
 		return nil, nil
 	}
@@ -47,7 +47,7 @@ type VolatileStorage interface {
 
 // checkLogExists rejects a storage on which no node has run if dir has a snapshot. The log was then
 // lost or is elsewhere, and a node would start empty and delete what may be the last copy.
-func (c *Config) checkLogExists(dir string, storage describedStorage, stored *Stored) error {
+func (c *Config) checkLogExists(dir string, storage *describedStorage, stored *Stored) error {
 	if storage.IsVolatile {
 		return nil
 	}

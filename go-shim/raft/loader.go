@@ -95,6 +95,7 @@ func (r *replica) failLoad(load core.Load, cause error) {
 		r.logLater(slog.LevelError, "raft: reading the log failed: check the disk", "index", index, "error", cause)
 	}
 	l.failedIndex, l.failure = index, cause
+	r.startDiskCheck()
 	if s := &r.snapshots; s.files != nil && s.retry == 0 && r.state.SnapshotIndex < index && index <= r.applier.applied {
 		s.request(index)
 		r.checkSnapshotSoon()
@@ -130,4 +131,25 @@ func (r *replica) blocksFollower() bool {
 	}
 	peers, _ := r.core.Peers() // the next input reports a failure
 	return slices.ContainsFunc(peers, func(p core.Peer) bool { return p.Active && p.Match+1 == r.loader.failedIndex })
+}
+
+// noteCorruptLog takes the result of an attempt to retire the log files that cannot be read.
+func (r *replica) noteCorruptLog(cause error) {
+	switch wasCorrupt := r.disk.corrupt != nil; {
+	case cause != nil && !wasCorrupt:
+		r.logLater(slog.LevelError, "raft: a log file is corrupt, and this server cannot restart until it is removed", "error", cause)
+	case cause == nil && wasCorrupt:
+		r.logLater(slog.LevelInfo, "raft: the corrupt log file is removed")
+	}
+	r.disk.corrupt = cause
+}
+
+// corruptLogWarning matches ErrSnapshotFailed, because programs take an error that they do not know for a fault.
+func (r *replica) corruptLogWarning() error {
+	if r.disk.corrupt == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w: a start would need a log file that cannot be read (%v): keep this server running until it has removed that file; "+
+		"if that takes minutes, take a snapshot of each group in this log, and check the disk and its free space",
+		ErrSnapshotFailed, ErrCorrupt, r.disk.corrupt)
 }

@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"math"
+	"slices"
 
 	"pontoon.dev/go-shim/internal/core"
 )
@@ -38,6 +39,8 @@ type intakeState struct {
 	// hasResultsToCompute is true if the server fell behind because its log was full, and a call waits for
 	// a committed entry in that log.
 	hasResultsToCompute bool
+	// isNeeded is true if the leader has said that it does not commit, and this server has a vote.
+	isNeeded bool
 }
 
 // decideIntake decides whether the log takes a request.
@@ -47,7 +50,7 @@ func decideIntake(kind requestKind, server intakeState) intake {
 		return takeRequest
 	case server.isLogLost:
 		return rejectLogLost
-	case kind == snapshotRequest && server.hasResultsToCompute:
+	case kind == snapshotRequest && !server.isNeeded && server.hasResultsToCompute:
 		return deferSnapshot // it would replace the entry, and a snapshot has no results
 	case kind == probeRequest:
 		return takeRequest // a full server still counts as a member
@@ -75,6 +78,7 @@ func (r *replica) checkIntake(message []byte) error {
 		isLogFull:           errors.Is(reason, errLogFull),
 		awaitsOwnEntry:      r.awaitsOwnEntry(),
 		hasResultsToCompute: r.requests.hasRejectedEntries && r.hasCallsInLog(),
+		isNeeded:            r.timer.elapsed < r.requests.neededUntil,
 	}) {
 	case rejectLogLost:
 		return reason
@@ -86,6 +90,38 @@ func (r *replica) checkIntake(message []byte) error {
 	}
 	r.noteTakenRequest(message, kind == entriesRequest && reason == nil)
 	return nil
+}
+
+// askWhetherNeeded follows a deferred snapshot. A leader that waits for this server looks like an idle one from
+// here, so the server asks. The result of one call is not worth holding up all writes.
+func (n *Node) askWhetherNeeded() {
+	_ = n.locked(func(r *replica) error { // a stopped node takes no snapshot
+		members, err := r.core.Members()
+		if r.requests.isAsking || !r.isFollowing() || !slices.Contains(members.Voters, r.state.ID) {
+			return err
+		}
+		r.requests.isAsking = true
+		leader := r.state.Leader
+		n.spawn(func() {
+			welcome, _ := n.hello(r.ctx, leader, never) // the next snapshot prompts another attempt
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			r.requests.isAsking = false
+			if welcome.IsStalled {
+				r.now()
+				r.requests.neededUntil = r.timer.elapsed + evidenceTimeouts*r.electionTimeout
+			}
+		})
+		return nil
+	})
+}
+
+// isCommitStalled reports whether this server leads, and its entries have waited for two election timeouts. The
+// commits are sampled once in each, so that is at least one.
+func (r *replica) isCommitStalled() bool {
+	r.now()
+	r.sampleCommits(r.timer.elapsed)
+	return r.state.Role == core.Leader && r.timer.elapsed-r.health.committedAt >= 2*r.electionTimeout
 }
 
 // noteTakenRequest ends the deferral of snapshots when the log grows again. A leader that has compacted the
@@ -120,7 +156,7 @@ func (r *replica) isReplicationPaused() bool {
 // awaitsOwnEntry reports whether the log must go on to a command that was forwarded before it became full.
 // A full server forwards no further ones, and the allowance is fixed.
 func (r *replica) awaitsOwnEntry() bool {
-	if r.disk.isShort || r.state.LogBytes >= sum(r.logLimit(), r.backlogBytesMax) {
+	if r.space.plan.IsShort || r.state.LogBytes >= sum(r.logLimit(), r.backlogBytesMax) {
 		return false
 	}
 	isInFlight, _ := r.forwarding.calls.InFlight()

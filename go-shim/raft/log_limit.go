@@ -74,17 +74,19 @@ func (r *replica) isLogFull() bool {
 	if s.files == nil {
 		return false
 	}
-	isAtLimit := r.isLogAtLimit()
+	isRestoring := r.applier.restoring > 0 && s.writing == 0
+	// A new server gets all entries since its download began, and can discard none during its Restore.
+	isAtLimit := r.isLogAtLimit() || (isRestoring && r.state.LogBytes >= r.space.plan.OutgrowsAt)
 	room := decideLogRoom(logState{
 		snapshotUsesReserve: s.writing > 0 && s.files.UsesReserve(),
 		isAtLimit:           isAtLimit,
 		canCompact:          r.state.CommitIndex > r.state.SnapshotIndex+1,
 		snapshotsFail:       s.failure != nil || s.retry != 0,
-		isRestoring:         r.applier.restoring > 0 && s.writing == 0,
+		isRestoring:         isRestoring,
 	})
 	if room == logLimitedByDisk {
 		r.startDiskCheck()
-		return r.disk.isShort
+		return r.space.plan.IsShort
 	}
 	return room == logIsFull
 }

@@ -28,6 +28,9 @@ type requests struct {
 	// Meanwhile, leaderCommit is the highest commit index in a request, first seen at leaderCommitAt.
 	leaderCommit   uint64
 	leaderCommitAt time.Duration
+	// Until neededUntil, no snapshot is deferred: see askWhetherNeeded.
+	neededUntil time.Duration
+	isAsking    bool
 	// The log lacks missedIndex because of such a rejection, of the leader of missedTerm.
 	missedIndex, missedTerm uint64
 }
@@ -87,7 +90,11 @@ func (n *Node) handleInOrder(request []byte, admitted func()) (reply []byte, err
 		n.delayAfterFailedFetch(errForm)
 		return nil, errForm
 	}
-	if reply, err = n.handle(request, nil, admitted); err != core.ErrSnapshot {
+	reply, err = n.handle(request, nil, admitted)
+	if err == errSnapshotDeferred {
+		n.askWhetherNeeded()
+	}
+	if err != core.ErrSnapshot {
 		return reply, err
 	}
 	announced, err := decodeAnnouncement(envelope, request)

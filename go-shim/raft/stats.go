@@ -54,6 +54,13 @@ type Stats struct {
 	// BacklogBytes is the size of the commands that this server has accepted, as leader or for
 	// forwarding, and not yet applied. Config.MaxBacklogBytes limits it.
 	BacklogBytes uint64
+	// SnapshotTriggerBytes is the size of the log, as in State.StateBytes, at which the node takes its next
+	// snapshot. It is 0 without a Config.SnapshotDir.
+	SnapshotTriggerBytes uint64
+	// DiskFreeBytes is the free space of the server's volume, and DiskNeededBytes is how much should be free for
+	// the log and the next snapshot. If those are on two volumes, both fields describe the one that has less to spare.
+	// They are measured at least once per election timeout, and are both 0 if the node cannot measure a volume.
+	DiskFreeBytes, DiskNeededBytes uint64
 }
 
 // Peer is the leader's view of another server: its replication progress and whether it replies.
@@ -85,6 +92,12 @@ func (n *Node) Stats() Stats {
 		Applying:          r.applyingFor(),
 		BacklogBytes:      r.proposals.bytes() + r.forwarding.calls.Bytes(),
 		CertificateExpiry: expiry,
+	}
+	if n.files != nil {
+		stats.SnapshotTriggerBytes = r.space.plan.SnapshotAt
+	}
+	if volume := r.space.plan.Tightest; volume.Total > 0 {
+		stats.DiskFreeBytes, stats.DiskNeededBytes = volume.Free, r.space.plan.Needed
 	}
 	if stats.Role == Leader {
 		peers, _ := r.core.Peers()

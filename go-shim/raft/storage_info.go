@@ -14,13 +14,13 @@ type describedStorage struct {
 	storageinfo.Info
 }
 
-func describeStorage(storage Storage) describedStorage {
-	return describedStorage{storage, storageinfo.Of(storage)}
+func describeStorage(storage Storage) *describedStorage {
+	return &describedStorage{storage, storageinfo.Of(storage)}
 }
 
 // loadOutline returns the content of the storage. If the log stays on disk, each run of committed commands
 // is one entry, with the index of the last. Unlike with Load, an entry's position then does not give its index.
-func (s describedStorage) loadOutline() (stored Stored, err error) {
+func (s *describedStorage) loadOutline() (stored Stored, err error) {
 	if s.Log == nil {
 		stored, err = s.Load()
 	} else {
@@ -36,7 +36,7 @@ func (s describedStorage) loadOutline() (stored Stored, err error) {
 
 // makeCore creates a core from the result of loadOutline. Its cache has the size of a log file, which
 // equals the default of Config.MaxInflightBytes.
-func (s describedStorage) makeCore(config core.Config, stored *core.Stored) (*core.Node, error) {
+func (s *describedStorage) makeCore(config core.Config, stored *core.Stored) (*core.Node, error) {
 	if s.Log != nil {
 		config.LogCacheBytes, stored.IsOutline = uint(s.Log.SegmentBytes()), true
 	}

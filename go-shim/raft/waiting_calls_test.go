@@ -201,3 +201,19 @@ func TestProbeEndsTheDeferralOfASnapshotIfTheLeaderNeedsTheFollower(t *testing.T
 		}
 	})
 }
+
+func TestFollowerThatTheMajorityNeedsGivesUpTheResultOfACall(t *testing.T) {
+	runWithDeferredSnapshot(t, func(c *bulk, call <-chan error) {
+		leader, follower, other := c.roles()
+		c.Network.SetLink(leader, follower, rafttest.Link{}) // so that the leader sends no probe
+		c.Network.SetLink(follower, leader, rafttest.Link{})
+		c.Crash(other)
+		began := time.Now()
+		if c.write(leader, 1, 1); time.Since(began) > 10*time.Second {
+			c.Errorf("a write took %v", time.Since(began))
+		}
+		if err := <-call; !errors.Is(err, raft.ErrOvertaken) {
+			c.Errorf("the call returned %v", err)
+		}
+	})
+}

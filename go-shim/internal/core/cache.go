@@ -85,3 +85,13 @@ func (s *Store) Shrink() error {
 	status := C.pontoon_store_shrink(s.handle, chars(text), size(text))
 	return text.errorOf(status)
 }
+
+// CanRetireFiles reports whether the linked library has RetireCorruptFiles. One before 0.1.9 does not.
+func CanRetireFiles() bool { return C.can_retire_files() != 0 }
+
+// RetireCorruptFiles calls pontoon_store_retire_corrupt_files. It fails while the store needs a file that it could not read.
+func (s *Store) RetireCorruptFiles() error {
+	text := newErrorText()
+	status := C.pontoon_store_retire_corrupt_files(s.handle, chars(text), size(text))
+	return text.errorOf(status)
+}

@@ -69,6 +69,8 @@ type Message struct {
 	// Applied is the receiver's applied index, in the reply to a hello. Versions before 0.1.3 omit it.
 	Applied    uint64
 	HasApplied bool
+	// IsStalled is true, in the reply to a hello, if the receiver leads and cannot commit. Versions before 0.1.9 omit it.
+	IsStalled bool
 }
 
 // IsMessage reports whether b claims to be a Message.
@@ -99,6 +101,9 @@ func (m *Message) Encode() []byte {
 	if m.HasApplied {
 		b = binary.AppendUvarint(b, m.Applied)
 	}
+	if m.HasApplied && m.IsStalled {
+		b = append(b, 1)
+	}
 	return b
 }
 
@@ -122,6 +127,7 @@ func Decode(b []byte) (m Message, ok bool) {
 	if m.HasApplied = len(r.B) > 0; m.HasApplied {
 		m.Applied = r.Uvarint()
 	}
+	m.IsStalled = len(r.B) > 0 && r.B[0] == 1
 	return m, !r.Bad && max(indexes, commands) <= batchCommands
 }
 

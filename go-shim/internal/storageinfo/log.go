@@ -1,6 +1,10 @@
 package storageinfo
 
-import "pontoon.dev/go-shim/internal/core"
+import (
+	"time"
+
+	"pontoon.dev/go-shim/internal/core"
+)
 
 // SegmentBytes is the size of a log file.
 const SegmentBytes = 16 << 20
@@ -15,8 +19,14 @@ type Log interface {
 	// Keep keeps the entries from index on readable, although a snapshot replaces them.
 	Keep(index uint64) error
 	// Shrink discards the kept entries of all groups on the disk, and removes the oldest files if no group needs them.
-	// After an error, the log is still usable.
-	Shrink() error
+	// It returns their size.
+	Shrink() (freed uint64, err error)
+	// Protect makes IsProtected true for a while, for all groups on the disk. It means that a follower needs kept entries.
+	Protect(time.Duration)
+	IsProtected() bool
+	// RetireCorruptFiles takes a step toward removing the files in which a read has failed. It returns the error
+	// of that read as long as a start would need such a file.
+	RetireCorruptFiles() error
 	// Dir returns the directory of the log's files.
 	Dir() string
 	// SegmentBytes returns the constant, or less in a test. The node's cache and default trigger scale with it.

@@ -133,7 +133,7 @@ func (l chargedLog) Outline() (core.Stored, error) {
 }
 
 // Shrink implements storageinfo.Log.
-func (l chargedLog) Shrink() error {
+func (l chargedLog) Shrink() (freed uint64, err error) {
 	defer l.recharge()
 	return l.Log.Shrink()
 }

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/simlog"
+	"pontoon.dev/go-shim/internal/storageinfo"
 	"pontoon.dev/go-shim/internal/volume"
 	"pontoon.dev/go-shim/operatorsearch/internal/search"
 	"pontoon.dev/go-shim/raft"
@@ -56,6 +59,43 @@ func (h hasty) Save() (func(io.Writer) error, error) {
 	}, err
 }
 
+// repeating gives the node the previous command in the place of one that it loads.
+type repeating struct{ storageinfo.Log }
+
+func (r repeating) Read(load core.Load, use func(core.Loaded)) error {
+	return r.Log.Read(load, func(loaded core.Loaded) {
+		if entries := loaded.Entries(); len(entries) > 1 && len(entries[0].Data) == len(entries[1].Data) {
+			copy(entries[1].Data, entries[0].Data)
+		}
+		use(loaded)
+	})
+}
+
+// resigning never reads again after a failure.
+type resigning struct {
+	storageinfo.Log
+	err error
+}
+
+func (r *resigning) Read(load core.Load, use func(core.Loaded)) error {
+	if r.err == nil {
+		r.err = r.Log.Read(load, use)
+	}
+	return r.err
+}
+
+// hoarding does not discard kept entries when the volume is short.
+type hoarding struct{ storageinfo.Log }
+
+func (hoarding) Shrink() (freed uint64, err error) { return 0, nil }
+
+// pinning holds the old files that the node has given up, as a quiet group would if it were never copied.
+type pinning struct{ chargedLog }
+
+func (p pinning) Keep(index uint64) error {
+	return errors.Join(p.Log.Keep(index), p.Log.(*simlog.Log).Log.Keep(1))
+}
+
 func TestSearchFindsPlantedFaults(t *testing.T) {
 	for _, fault := range []struct {
 		name, want string
@@ -72,6 +112,18 @@ func TestSearchFindsPlantedFaults(t *testing.T) {
 				volume.Mount(config.SnapshotDir, endless{s.(*disk)}) // the disk's own unmount removes it
 				return raft.New(config, fsm, s, transport)
 			}
+		}},
+		{"loader that repeats a command", search.Violation(contract, "two servers have different states"), `restart|outage`, func(l *library) {
+			l.log = func(log storageinfo.Log) storageinfo.Log { return repeating{log} }
+		}},
+		{"loader that gives up", search.Violation(progress, "the cluster does not catch up"), `files .* [47]; .*restart`, func(l *library) {
+			l.log = func(log storageinfo.Log) storageinfo.Log { return &resigning{Log: log} }
+		}},
+		{"kept entries that are not released", search.Violation(bounds, "kept entries take the log's reserve"), ` (2|5|10|13|18); .*fill-disk`, func(l *library) {
+			l.log = func(log storageinfo.Log) storageinfo.Log { return hoarding{log} }
+		}},
+		{"old files that are pinned", search.Violation(bounds, "old log files stay"), `surge`, func(l *library) {
+			l.log = func(log storageinfo.Log) storageinfo.Log { return pinning{log.(chargedLog)} }
 		}},
 		{"health that ignores a lag", search.Violation(readiness, "a server is healthy before it has caught up"), `restart`, func(l *library) {
 			l.health = func(node *raft.Node) error {

@@ -70,12 +70,22 @@ groups:
         annotations:
           description: >-
             The current or the average disk write takes a large part of the election timeout.
+      # The second condition is for a server that reports no trigger, such as one before 0.1.9.
       - alert: PontoonLargeLog
-        expr: pontoon_raft_log_bytes > 200e6
+        expr: >-
+          pontoon_raft_log_bytes > 3 * (pontoon_raft_snapshot_trigger_bytes > 0) and pontoon_raft_log_bytes > 50e6
+          or (pontoon_raft_log_bytes > 200e6 unless pontoon_raft_snapshot_trigger_bytes > 0)
         for: 5m
         annotations:
           description: >-
-            The log is far larger than the default of -snapshot-bytes, so snapshots are slow or fail.
+            The log is far beyond the size at which a snapshot is due, so snapshots are slow or fail.
+      # The free space rises and falls with each snapshot, so the rule looks at a share of the time.
+      - alert: PontoonLowDiskSpace
+        expr: sum_over_time((pontoon_raft_disk_free_bytes < bool pontoon_raft_disk_needed_bytes)[10m:15s]) > 4
+        annotations:
+          description: >-
+            For over a minute of the last ten, the volume had too little free space for the log and the next
+            snapshot. Enlarge it or remove other files, because the server stops if its log does not fit.
       - alert: PontoonOverloaded
         expr: increase(pontoon_raft_overloaded_total[5m]) > 0
         annotations:

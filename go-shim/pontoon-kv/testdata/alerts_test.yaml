@@ -78,3 +78,67 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="PontoonNoMetrics"}', value: 1}
+  - name: a healthy state of 10 GB, with slow clients and one snapshot
+    interval: 1m
+    input_series:
+      - {series: 'pontoon_raft_healthy{job="kv", instance="a"}', values: 1+0x40}
+      - {series: 'pontoon_raft_log_bytes{job="kv", instance="a"}', values: 3e9+1e8x25 5e8+1e8x14}
+      - {series: 'pontoon_raft_snapshot_trigger_bytes{job="kv", instance="a"}', values: 5e9+0x40}
+      - {series: 'pontoon_raft_disk_free_bytes{job="kv", instance="a"}', values: 18e9-1e8x20 14e9-2e9x4 20e9-1e8x14}
+      - {series: 'pontoon_raft_disk_needed_bytes{job="kv", instance="a"}', values: 10.1e9+0x20 1e8+0x4 10.1e9+0x14}
+    promql_expr_test:
+      - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[40m]))
+        eval_time: 40m
+        exp_samples: []
+  - name: snapshots do not keep up
+    interval: 1m
+    input_series:
+      - {series: 'pontoon_raft_healthy{job="kv", instance="a"}', values: 1+0x40}
+      - {series: 'pontoon_raft_log_bytes{job="kv", instance="a"}', values: 5e8+1e8x40}
+      - {series: 'pontoon_raft_snapshot_trigger_bytes{job="kv", instance="a"}', values: 5e8+0x40}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 14m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 17m
+        exp_samples:
+          - {labels: '{alertname="PontoonLargeLog"}', value: 1}
+  - name: a large log on a server that reports no trigger
+    interval: 1m
+    input_series:
+      - {series: 'pontoon_raft_healthy{job="kv", instance="a"}', values: 1+0x40}
+      - {series: 'pontoon_raft_log_bytes{job="kv", instance="a"}', values: 3e8+0x40}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="PontoonLargeLog"}', value: 1}
+  - name: the volume fills up, and is enlarged
+    interval: 1m
+    input_series:
+      - {series: 'pontoon_raft_healthy{job="kv", instance="a"}', values: 1+0x40}
+      - {series: 'pontoon_raft_disk_free_bytes{job="kv", instance="a"}', values: 2e9-1e8x15 5e9+0x24}
+      - {series: 'pontoon_raft_disk_needed_bytes{job="kv", instance="a"}', values: 1e9+0x40}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="PontoonLowDiskSpace"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+  - name: the space is low only before each snapshot
+    interval: 1m
+    input_series:
+      - {series: 'pontoon_raft_healthy{job="kv", instance="a"}', values: 1+0x40}
+      - {series: 'pontoon_raft_disk_free_bytes{job="kv", instance="a"}', values: 2e8 2e8 1e8 2e8 2e8 1e8 2e8 2e8 1e8}
+      - {series: 'pontoon_raft_disk_needed_bytes{job="kv", instance="a"}', values: 1.3e8+0x8}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{alertname="PontoonLowDiskSpace"}', value: 1}

@@ -1,0 +1,191 @@
+package raft
+
+import (
+	"log/slog"
+
+	"pontoon.dev/go-shim/internal/space"
+	"pontoon.dev/go-shim/internal/storageinfo"
+)
+
+// Package space decides about disk space. This file gives it the facts, and carries out its plan.
+
+// spaceState is the latest measurement of the volumes, and the plan for it.
+type spaceState struct {
+	logDir, snapshotDir string // "" if the node lacks one; these four never change
+	segmentBytes        uint64
+	growsWithState      bool
+
+	log  space.Volume
+	plan space.Plan
+
+	// These keep a lasting shortage from filling the node's log with one message.
+	isLowLogged, isFailureLogged bool
+	discardedAt                  uint64 // the snapshot index at which kept entries were last discarded
+}
+
+func (n *Node) initSpace() {
+	s := &n.replica.space
+	s.segmentBytes = storageinfo.SegmentBytes
+	if log := n.storage.Log; log != nil {
+		s.logDir, s.segmentBytes = log.Dir(), log.SegmentBytes()
+	}
+	if n.files != nil {
+		s.snapshotDir = n.files.Path
+		n.files.Reclaim = n.freeSpace
+	}
+}
+
+// measure measures both volumes. The caller does not hold mu.
+func (n *Node) measure() space.Facts {
+	s, reserveMax := &n.replica.space, n.replica.logReserveMax()
+	return space.Facts{
+		Log: space.Measure(s.logDir, reserveMax), Snapshots: space.Measure(s.snapshotDir, reserveMax),
+		TransferNeedsEntries: n.storage.Log != nil && n.storage.Log.IsProtected(),
+	}
+}
+
+// planSpace completes a measurement, and returns the plan for it.
+func (r *replica) planSpace(facts space.Facts) space.Plan {
+	s := &r.space
+	r.refresh()
+	facts.SegmentBytes, facts.SnapshotBytes, facts.GrowsWithState = s.segmentBytes, r.snapshotBytes, s.growsWithState
+	facts.LogBytes, facts.StateBytes, facts.NextFileBytes = r.state.LogBytes, r.snapshots.size, r.nextFileBytes()
+	for _, t := range r.protectedTransfers() {
+		facts.TransferNeedsFile = facts.TransferNeedsFile || !t.isInstalled
+	}
+	wasShort := s.plan.IsShort
+	s.log, s.plan = facts.Log, space.Decide(facts)
+	if wasShort != s.plan.IsShort {
+		r.notify()
+	}
+	if r.snapshots.files != nil && r.isLogDueForSnapshot() {
+		r.checkSnapshotSoon() // it can become due without a new command
+	}
+	r.warnOfLowSpace()
+	return s.plan
+}
+
+// nextFileBytes returns the room that another snapshot file needs. It is 0 while the volume already holds one.
+func (r *replica) nextFileBytes() uint64 {
+	switch s := &r.snapshots; {
+	case s.files == nil || r.hasExtraFiles():
+		return 0
+	case !r.durable.isEnabled:
+		return s.size
+	case s.name == "":
+		return s.files.Largest()
+	default:
+		return 0 // the next file of a DurableFSM can take the place of this one
+	}
+}
+
+func (r *replica) hasExtraFiles() bool {
+	if r.snapshots.files == nil {
+		return false
+	}
+	return !r.disk.isTidy || r.snapshots.isBusy() || r.downloads.current != nil
+}
+
+// warnOfLowSpace logs once on the way down, and again only after the volume had twice what it needs.
+func (r *replica) warnOfLowSpace() {
+	s := &r.space
+	free, needed := s.plan.Tightest.Free, s.plan.Needed
+	switch {
+	case s.plan.IsLow() && !s.isLowLogged:
+		s.isLowLogged = true
+		dir := s.snapshotDir
+		if s.plan.Tightest == s.log {
+			dir = s.logDir
+		}
+		r.logLater(slog.LevelWarn, "raft: disk space is low: enlarge the volume or remove other files",
+			"directory", dir, "free", free, "needed", needed)
+	case free/2 >= needed && !r.hasExtraFiles():
+		s.isLowLogged = false
+	}
+}
+
+// isLogDueForSnapshot reports whether the log is long enough for a snapshot. One during a replay would write the
+// whole state to discard a few entries, so it waits, unless the full log is rejecting the leader's entries.
+func (r *replica) isLogDueForSnapshot() bool {
+	isReplaying := r.applier.applied < min(r.snapshots.replayEnd, r.state.CommitIndex)
+	if isReplaying && !r.requests.hasRejectedEntries {
+		return false
+	}
+	return r.state.LogBytes >= r.space.plan.SnapshotAt
+}
+
+// freeSpace discards what the plan gives up. Files go first, because the kept entries may then stay.
+// A snapshot file waits for fileWants free bytes, unless that is 0.
+func (n *Node) freeSpace(fileWants uint64) {
+	facts := n.measure()
+	facts.FileWants = fileWants
+	needsSweep := false
+	_ = n.locked(func(r *replica) error { // a stopped node keeps every file
+		plan := r.planSpace(facts)
+		if plan.DropsOldFiles {
+			r.abandonOldFiles()
+		}
+		isAwaited := fileWants == 0 && r.now() < r.durable.holdUntil // by a follower or a backup
+		if plan.DropsRedundantFile && !isAwaited {
+			r.dropRedundantFile()
+		}
+		needsSweep = plan.DropsRedundantFile || !r.disk.isTidy
+		return nil
+	})
+	if needsSweep && n.files != nil {
+		n.sweep()
+	}
+	n.freeLogSpace(fileWants, 0)
+}
+
+// freeLogSpace discards the kept entries if the plan says so, before a write of logWants bytes to the log. The
+// core learns of the loss when it loads them.
+func (n *Node) freeLogSpace(fileWants, logWants uint64) {
+	n.protectEntries()
+	facts := n.measure()
+	facts.FileWants, facts.Log = fileWants, facts.Log.After(logWants)
+	var plan space.Plan
+	_ = n.locked(func(r *replica) error { plan = r.planSpace(facts); return nil }) // a stopped node discards nothing
+	if !plan.DropsKeptEntries {
+		return
+	}
+	freed, err := n.storage.Log.Shrink()
+	_ = n.locked(func(r *replica) error { r.noteShrink(freed, err); return nil })
+}
+
+func (r *replica) noteShrink(freed uint64, err error) {
+	s, compacted := &r.space, r.state.SnapshotIndex
+	if err != nil && !s.isFailureLogged {
+		r.logLater(slog.LevelWarn, "raft: removing old log files failed", "error", err)
+	}
+	s.isFailureLogged = freed == 0 && (s.isFailureLogged || err != nil)
+	first, _ := r.core.FirstIndex() // the next input reports a failure
+	hadEntries := first <= compacted && s.discardedAt != compacted
+	if hadEntries || freed > 0 {
+		s.discardedAt = compacted
+		r.logLater(slog.LevelInfo, "raft: old log files and their entries for followers are discarded to free disk space",
+			"snapshot", compacted, "freed", freed)
+	}
+	for _, t := range r.protectedTransfers() {
+		t.hasLostEntries = freed > 0 && t.index < compacted
+	}
+}
+
+// checkSpaceFor runs on the writer, because fast writes can use up the reserve between two periodic checks.
+func (n *Node) checkSpaceFor(change *Change) {
+	if n.storage.Log == nil {
+		return
+	}
+	var bytes uint64
+	for i := range change.Entries {
+		bytes += uint64(len(change.Entries[i].Data)) + entryOverhead
+	}
+	n.uncheckedBytes += bytes
+	if n.uncheckedBytes >= n.replica.space.segmentBytes/checksPerSegment {
+		n.uncheckedBytes = 0
+		n.freeLogSpace(0, bytes)
+	}
+}
+
+// checksPerSegment makes the writer measure after each MiB.
+const checksPerSegment = 16
