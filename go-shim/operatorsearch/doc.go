@@ -49,7 +49,7 @@
 //
 //  1. No request makes things worse. If a cluster served before some unforced requests, it still
 //     serves after them, and they isolate no voter. A cluster serves if a majority of its voters is
-//     intact and connected, also after a restart.
+//     intact and connected, also after a restart. A log on disk releases its old files.
 //  2. Data can always be recovered. Whenever the members or the snapshot in a directory change, the
 //     test recovers a duplicate of it. The result must serve, with all writes that the server had applied.
 //  3. Acknowledged writes survive. Nothing erases a write from the last directory that has it, and no

@@ -7,6 +7,9 @@
 // Under steady writes, the operator adds, wipes, restarts and backs up servers and transfers
 // leadership, while links break, writes surge, disks fill up and files vanish.
 //
+// Most plans run the default log and snapshot trigger, with the log's files charged to the disk. The last word
+// of a plan's setup selects quiet groups in the same log, a tail and failing reads: see logSetupOf.
+//
 // # Properties
 //
 //  1. Progress. When the faults have ended, every member catches up within a few times what the work
@@ -16,6 +19,7 @@
 //  2. Bounds. The log, the number of files and a leader's entries in memory stay within the bounds that
 //     package raft states. No file takes the last sixteenth of the log's reserve, stays without a need, or
 //     replaces the log before it is durable. A DurableFSM writes no snapshot that nothing waits for.
+//     Quiet groups pin no old log files, and kept entries leave the reserve unless a follower needs them.
 //  3. Healthy means able to take over. A server is not healthy before it has applied what was committed at
 //     its start, while it restores, or without its files. A leader chooses no busy successor if an idle one
 //     could serve, a busy server does not stay the leader, and a rolling restart pauses the writes for at
@@ -39,6 +43,6 @@
 //
 // # Not covered
 //
-// The log is in memory and only charged to the disk. Memory is derived from the entries that a leader
-// sends, and is not measured.
+// The store does not see the simulated volume, so its own check of the room for a copy always passes. Memory is
+// derived from the entries that a leader sends, and is not measured.
 package finite
