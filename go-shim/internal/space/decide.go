@@ -84,9 +84,10 @@ func (f Facts) halfOfLogsRoom() uint64 { return max((f.LogBytes+f.Log.Free)/2, f
 // growingTrigger waits for half the size of the state, so that snapshots write two bytes for each byte of
 // commands. It is earlier if the log or the snapshot would not fit then.
 func (f Facts) growingTrigger() uint64 {
+	half := f.StateBytes / 2
 	room := minus(f.LogBytes+f.Snapshots.Free, f.StateBytes) // for the log, beside a second snapshot
-	// The state may grow by the whole log, so the log takes only half of that.
-	comfortable := max(min(f.StateBytes, minus(room, f.Snapshots.Reserve))/2, f.SnapshotBytes)
+	// The state may grow by the whole log, which grows further while the file is written.
+	comfortable := max(min(half, minus(room, f.Snapshots.Reserve+half)), f.SnapshotBytes)
 	lastChance := max(minus(room, min(f.StateBytes, f.SegmentBytes)), f.SegmentBytes)
 	return min(comfortable, lastChance, f.halfOfLogsRoom())
 }

@@ -21,7 +21,7 @@ func TestTriggerTable(t *testing.T) {
 		{"a small state", 0, 1, 10, free(1000), free(1000), 64},
 		{"a large state on the manual's volume", 0, 1024, 500, free(2500), free(2500), 512},
 		{"volumes that cannot be measured", 0, 1024, 500, Unknown, Unknown, 512},
-		{"the state might outgrow the room", 0, 1024, 100, free(1452), free(1452), 200},
+		{"the state might outgrow the room", 0, 1024, 100, free(1764), free(1764), 200},
 		{"a tight volume", 0, 1024, 10, free(1150), free(1150), 64},
 		{"the snapshot would not fit later", 0, 100, 10, free(140), free(140), 34},
 		{"the log would not fit", 0, 0, 10, free(50), free(50), 30},
