@@ -48,7 +48,13 @@ func (w *world) stall(s search.Step) {
 }
 
 // fillDisk leaves one disk, or all, the log's reserve and room for a part of a snapshot or a little more.
+// If the logs have a tail, some variants first fill that, and then leave only half of the reserve.
 func (w *world) fillDisk(s search.Step) {
+	takesReserve := w.tailBytes > 0 && s.How%2 == 1
+	if takesReserve {
+		w.outgrow()
+		w.outgrow()
+	}
 	servers := w.running()
 	if one := w.pick(s.Who); one != nil && s.Which < 12 {
 		servers = []*server{one}
@@ -56,6 +62,9 @@ func (w *world) fillDisk(s search.Step) {
 	for _, server := range servers {
 		files, log := server.disk.Usage()
 		room := w.stateBytes * int64(1+s.Which%4*2) / 6
+		if takesReserve {
+			room = -(files + log) / 20
+		}
 		w.Note("fill the disk of %v, except for %d KiB and the reserve", server, room>>10)
 		server.disk.isTight.Store(true)
 		server.disk.SetCapacity((files + log + room) * 10 / 9)

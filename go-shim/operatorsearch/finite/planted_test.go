@@ -116,10 +116,10 @@ func TestSearchFindsPlantedFaults(t *testing.T) {
 		{"loader that repeats a command", search.Violation(contract, "two servers have different states"), `restart|outage`, func(l *library) {
 			l.log = func(log storageinfo.Log) storageinfo.Log { return repeating{log} }
 		}},
-		{"loader that gives up", search.Violation(progress, "the cluster does not catch up"), `files .* [47]; .*restart`, func(l *library) {
+		{"loader that gives up", search.Violation(progress, "the cluster does not catch up"), ` (4|7|12|15); .*restart`, func(l *library) {
 			l.log = func(log storageinfo.Log) storageinfo.Log { return &resigning{Log: log} }
 		}},
-		{"kept entries that are not released", search.Violation(bounds, "kept entries take the log's reserve"), ` (2|5|10|13|18); .*fill-disk`, func(l *library) {
+		{"kept entries that are not released", search.Violation(bounds, "kept entries take the log's reserve"), ` (2|5|10|13|18); fill-disk \d [1357]`, func(l *library) {
 			l.log = func(log storageinfo.Log) storageinfo.Log { return hoarding{log} }
 		}},
 		{"old files that are pinned", search.Violation(bounds, "old log files stay"), `surge`, func(l *library) {
