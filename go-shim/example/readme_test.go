@@ -99,7 +99,7 @@ func runDocumentedServer(t *testing.T, dir, certificates, address string, isInit
 
 	server, err := cluster.Open(cluster.Config{Dir: dir, Address: address, Peers: peers, TLSDir: certificates}, fsm)
 	check(err)
-	defer server.Close()
+	defer func() { check(server.Close()) }()
 	if isInitCommand { // once, on one server; the others join by themselves
 		check(server.Init(ctx))
 	}
