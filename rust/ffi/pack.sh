@@ -9,6 +9,20 @@ in=$1 out=$2 tools=${BINUTILS:-}
 work=$(mktemp -d "$out.XXXXXX") # beside OUT, so that the final rename is atomic
 trap 'rm -rf "$work"' EXIT
 export ZERO_AR_DATE=1 # Apple's tools then put no time into an archive
+
+# is_for_apple ARCHIVE: whether it has the BSD format, which names its first member with #1/.
+is_for_apple() { [ "$(head -c 11 "$1" | tr -d '\n\0')" = '!<arch>#1/' ]; }
+
+# is_aligned ARCHIVE: whether each member begins at a multiple of 8 bytes, as Apple's linker needs.
+is_aligned() {
+  offset=8 end=$(($(wc -c <"$1")))
+  while [ "$offset" -lt "$end" ]; do
+    [ $((offset % 8)) = 0 ] || return 1
+    size=$(($(dd if="$1" bs=1 skip=$((offset + 48)) count=10 2>/dev/null)))
+    offset=$((offset + 60 + size + size % 2))
+  done
+}
+
 symbols=
 if [ "${in##*.}" = a ] && "${tools}ld" --version 2>/dev/null | grep -q '^GNU'; then
   symbols=$("${tools}nm" -g --defined-only "$in" 2>/dev/null | awk '$2 == "T" && $3 ~ /^pontoon_/ {print "-u " $3}' | LC_ALL=C sort -u)
@@ -24,5 +38,14 @@ if [ -n "$symbols" ]; then
 elif ! "${tools}strip" -S -o "$work/library" "$in" 2>"$work/log"; then
   echo "${out##*/} keeps its debug information: $(tail -n 1 "$work/log")" >&2
   cp "$in" "$work/library"
+fi
+# The strip of LLVM 14 misaligns the members.
+if is_for_apple "$work/library" && ! is_aligned "$work/library"; then
+  if "${tools}ar" --format=darwin qcsL "$work/aligned" "$work/library" && is_aligned "$work/aligned"; then
+    mv "$work/aligned" "$work/library"
+  else
+    echo "${out##*/} keeps its debug information, because ${tools}strip misaligns its members." >&2
+    cp "$in" "$work/library"
+  fi
 fi
 mv "$work/library" "$out"
