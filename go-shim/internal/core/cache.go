@@ -3,8 +3,6 @@
 package core
 
 /*
-#cgo noescape pontoon_load
-#cgo nocallback pontoon_load
 #include "pontoon.h"
 #include "optional.h"
 */

@@ -1,10 +1,11 @@
-//go:build cgo && !pontoon_none
+//go:build cgo && !pontoon_none && go1.24
 
 package core
 
 // These directives let the frequent calls keep their arguments and outputs on the stack. cgo needs
 // both for that. Without them, each call allocates: see BenchmarkCommit and
 // TestCrossingsDoNotAllocate. A function that is not listed works in the same way, only slower.
+// Go before 1.24 rejects the directives.
 
 /*
 #cgo noescape pontoon_tick
@@ -33,6 +34,8 @@ package core
 #cgo nocallback pontoon_events
 #cgo noescape pontoon_describe
 #cgo nocallback pontoon_describe
+#cgo noescape pontoon_load
+#cgo nocallback pontoon_load
 #include "pontoon.h"
 */
 import "C"

@@ -1,6 +1,7 @@
 //go:build cgo && !pontoon_none
 
-// The library's own functions replace these definitions: see optional.h.
+// A static library's own functions replace these definitions: see optional.h. Those of a dylib may not, and
+// TakeVersionWarning then says so.
 
 #define MISSING (-1) // not a status of the library
 #define OPTIONAL(name) \

@@ -14,12 +14,22 @@ const moduleVersion = "0.1.9"
 var isVersionChecked atomic.Bool
 
 // TakeVersionWarning returns a warning if the linked library is of another release than this module.
-// Such a pair works, but one half lacks the other's fixes. Only the first call in a process returns it.
+// Such a pair works, but one half lacks the other's fixes. It also warns if the linker has left out some of
+// this release's functions. Only the first call in a process returns the warning.
 func TakeVersionWarning() string {
 	if isVersionChecked.Swap(true) {
 		return ""
 	}
-	return versionWarning(moduleVersion, Release())
+	isComplete := HasLogCache() && CanRetireFiles() && HasExpediteCommit()
+	return cmp.Or(versionWarning(moduleVersion, Release()), linkWarning(isComplete))
+}
+
+func linkWarning(isComplete bool) string {
+	if isComplete {
+		return ""
+	}
+	return "the linker has left out optional functions of Pontoon's library, so the whole log may stay in memory. " +
+		"Link the static library that make build or pontoon-lib produces"
 }
 
 // versionWarning compares two releases. A library before 0.1.5 does not report its release.

@@ -6,7 +6,7 @@ import (
 )
 
 func TestOwnLibraryCausesNoWarning(t *testing.T) {
-	if warning := versionWarning(moduleVersion, Release()); warning != "" {
+	if warning := TakeVersionWarning(); warning != "" {
 		t.Error(warning)
 	}
 }
