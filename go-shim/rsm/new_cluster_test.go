@@ -45,6 +45,40 @@ func TestFirstSessionsOfANewClusterHaveUniqueIDs(t *testing.T) {
 	}
 }
 
+// The first leader restarts before it learns of a commit. In its next term, it applies the earlier entries
+// while its own first Save still runs, so the cluster's ID is not final yet.
+func TestClientOfAnEarlierClusterGetsNoSessionBeforeTheIDIsFinal(t *testing.T) {
+	rafttest.Run(t, 3, func(servers *rafttest.Cluster) {
+		c := &cluster{servers, map[uint64]*rsm.RSM{}}
+		c.New = func(config raft.Config) (node *raft.Node, err error) {
+			id := config.ID
+			config = raft.Config{ID: id, Voters: config.Voters, Seed: config.Seed, Logger: config.Logger}
+			c.replicas[id], node, err = rsm.Start(rsm.Config{Raft: config, Machine: &counter{}, Storage: c.Stores[id], Transport: c.Network.Endpoint(id)})
+			return node, err
+		}
+		c.Network.SetLinks(rafttest.Link{Delay: 50 * time.Millisecond})
+		c.Network.Filter(func(from, _ uint64, _ []byte) bool { return from == 1 })
+		c.StartAll()
+		c.Until("a leader", func() bool { return c.Nodes[1].State().Role == raft.Leader })
+		first := c.replicas[1]
+		go func() { _, _ = first.Open(c.Context()) }() // the restart makes it fail
+		c.Network.Isolate(1, true)                     // both entries then arrive together
+		time.Sleep(200 * time.Millisecond)
+		c.Network.Isolate(1, false)
+		const session = 2
+		c.Until("the session is replicated", func() bool { return min(c.Nodes[2].State().LastIndex, c.Nodes[3].State().LastIndex) == session })
+		c.Start(1)
+		c.Stores[1].SetDelay(400 * time.Millisecond)
+		c.Until("the session is open", func() bool { return c.Nodes[1].State().AppliedIndex >= session })
+		if c.Nodes[1].Identity().Cluster != 0 {
+			c.Fatal("the cluster's ID is already final")
+		}
+		if _, err := c.replicas[1].SubmitOnce(c.Context(), session, 1, nil); !errors.Is(err, rsm.ErrNoSession) {
+			c.Errorf("got %v, want ErrNoSession", err)
+		}
+	})
+}
+
 func TestNilNodeGivesAnErrorInsteadOfAPanic(t *testing.T) {
 	var node *raft.Node
 	sessions, err := rsm.New(node, rsm.Config{Machine: &counter{}})
