@@ -22,26 +22,35 @@ const (
 type offer struct {
 	at, wait time.Duration // when it was made, and how long after that the next must wait
 	session  uint64        // identifies the voter's process
+
+	// wasLastLeader is true if this server has followed that voter, and no other since. A restart is then no
+	// excuse, or a voter that keeps crashing would get the leadership at each start.
+	wasLastLeader bool
 }
 
 // isSameProcess reports whether two session numbers come from one run of a server. A run counts them up
 // from a random 63-bit number.
 func isSameProcess(earlier, later uint64) bool { return later-earlier < 1<<32 }
 
-// deferredVoters has the session number of each voter whose next offer must still wait.
-type deferredVoters map[uint64]uint64
+// isExcused reports whether a restart of the voter explains why the offer has failed.
+func (o offer) isExcused(v voterReport) bool {
+	return !o.wasLastLeader && !isSameProcess(o.session, v.session)
+}
 
-// has is false for a voter that has restarted, which explains the failure, or whose reply may still show that.
+// deferredVoters has the latest offer to each voter whose next one must still wait.
+type deferredVoters map[uint64]offer
+
+// has is false for a voter that is excused, or whose reply may still show that.
 func (d deferredVoters) has(v voterReport) bool {
-	session, isDeferred := d[v.id]
-	return isDeferred && !isPending(v) && isSameProcess(session, v.session)
+	o, isDeferred := d[v.id]
+	return isDeferred && !isPending(v) && !o.isExcused(v)
 }
 
 func (r *replica) deferredVoters() deferredVoters {
 	deferred := deferredVoters{}
 	for id, o := range r.takeover.offers {
 		if r.timer.elapsed < o.at+o.wait {
-			deferred[id] = o.session
+			deferred[id] = o
 		}
 	}
 	return deferred
@@ -54,7 +63,7 @@ func (r *replica) offerLeadership(to voterReport) {
 		return // the next health check tries again
 	}
 	wait := offerWaitTimeouts * r.electionTimeout
-	if previous, hasFailed := t.offers[to.id]; hasFailed && isSameProcess(previous.session, to.session) {
+	if previous, hasFailed := t.offers[to.id]; hasFailed && !previous.isExcused(to) {
 		wait = min(offerWaitFactor*previous.wait, offerWaitMax*r.electionTimeout)
 		r.logLater(slog.LevelWarn, "raft: this leader avoids leadership, and tries again a voter that did not keep it",
 			"to", to.id, "next_attempt", wait, "remedy", "check that voter's disk, and its network to the other voters")
@@ -65,19 +74,22 @@ func (r *replica) offerLeadership(to voterReport) {
 		t.offers = map[uint64]offer{}
 	}
 	t.offeredIn = r.state.Term
-	t.offers[to.id] = offer{r.timer.elapsed, wait, to.session}
+	t.offers[to.id] = offer{at: r.timer.elapsed, wait: wait, session: to.session}
 }
 
 // forgetOffersAfterFailover gives the other voters a new chance if the previous leader has not replied in
-// this term, because a fault has then moved the leadership. The offer to that leader is kept, so a voter
-// whose link keeps failing does not get the leadership back each time.
+// this term, because a fault has then moved the leadership. The offers to all silent voters are kept, so a
+// voter or a site whose link keeps failing does not get the leadership back each time.
 func (r *replica) forgetOffersAfterFailover() {
 	t := &r.takeover
 	if len(t.offers) == 0 || t.followed.term <= t.offeredIn || r.state.CommitIndex < t.firstIndex {
 		return
 	}
 	if previous, isMember := r.peer(t.followed.id); isMember && previous.Match < t.firstIndex {
-		maps.DeleteFunc(t.offers, func(id uint64, _ offer) bool { return id != previous.ID })
+		maps.DeleteFunc(t.offers, func(id uint64, _ offer) bool {
+			voter, _ := r.peer(id)
+			return voter.Match >= t.firstIndex
+		})
 	}
 }
 
@@ -85,6 +97,10 @@ func (r *replica) forgetOffersAfterFailover() {
 func (r *replica) noteFollowed() {
 	if t := &r.takeover; r.state.HasLeader && r.events.leader != t.followed {
 		t.followed, t.followedSince = r.events.leader, r.timer.elapsed
+		for id, o := range t.offers {
+			o.wasLastLeader = id == t.followed.id
+			t.offers[id] = o
+		}
 	}
 }
 

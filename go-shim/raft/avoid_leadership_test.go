@@ -145,6 +145,38 @@ func TestVoterWhoseLinkKeepsFailingGetsFewOffers(t *testing.T) {
 	})
 }
 
+// expectFewOffers turns a fault on and off 30 times. Each offer to a server with that fault ends in a failover.
+func (c *bulk) expectFewOffers(most int, setFault func(isOn bool)) {
+	c.Helper()
+	for i := range 60 {
+		setFault(i%2 == 0)
+		time.Sleep(5 * time.Second)
+	}
+	if offers := strings.Count(c.Logs(), "this leader avoids leadership"); offers < 2 || offers > most {
+		c.Errorf("there were %d offers, want 2 to %d", offers, most)
+	}
+}
+
+func TestVoterThatKeepsCrashingGetsFewOffers(t *testing.T) {
+	runAvoiding(t, 3, 2, func(c *bulk) {
+		c.expectFewOffers(2*3, func(isDown bool) { // three from each of the others
+			if isDown {
+				c.Crash(1)
+			} else {
+				c.Start(1)
+			}
+		})
+	})
+}
+
+func TestSiteWhoseLinkKeepsFailingGetsFewOffers(t *testing.T) {
+	runAvoiding(t, 5, 3, func(c *bulk) {
+		c.expectFewOffers(3*2*3, func(isDown bool) { // three from each remote voter to each one at home
+			c.Network.Filter(func(from, to uint64, _ []byte) bool { return !isDown || (from < 3) == (to < 3) })
+		})
+	})
+}
+
 func TestVoterWhoseRequestsAreLostGetsNoOffer(t *testing.T) {
 	runAvoiding(t, 3, 2, func(c *bulk) {
 		c.Network.Filter(func(from, _ uint64, _ []byte) bool { return from != 1 })
