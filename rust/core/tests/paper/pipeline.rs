@@ -363,7 +363,7 @@ fn rule_104_only_a_waiting_follower_learns_of_the_commit_immediately() {
 #[test]
 fn rule_104_an_awaited_commit_does_not_hurry_new_entries() {
     let mut server = server().tune(|c| c.coalesce_ms = 30).lead();
-    server.is_acked_by(2).is_acked_by(3);
+    server.is_acked_by(2).is_acked_by(3).sent();
     server.raft.propose(server.now_ms, "forwarded".into()).unwrap();
     server.raft.expedite_commit(server.now_ms, 2);
     let seq = server.work().append_to(2).seq;
