@@ -71,6 +71,25 @@ type Message struct {
 	HasApplied bool
 	// IsStalled is true, in the reply to a hello, if the receiver leads and cannot commit. Versions before 0.1.9 omit it.
 	IsStalled bool
+	// DeclinesOffer is true, in the reply to a hello, if the receiver has no obstacle, but a leader that can
+	// serve should not transfer to it. Versions before 0.1.9 omit it.
+	DeclinesOffer bool
+}
+
+// These are the bits of the optional byte after Applied.
+const (
+	stalledFlag = 1 << iota
+	declinesOfferFlag
+)
+
+func (m *Message) flags() (flags byte) {
+	if m.IsStalled {
+		flags |= stalledFlag
+	}
+	if m.DeclinesOffer {
+		flags |= declinesOfferFlag
+	}
+	return flags
 }
 
 // IsMessage reports whether b claims to be a Message.
@@ -101,8 +120,8 @@ func (m *Message) Encode() []byte {
 	if m.HasApplied {
 		b = binary.AppendUvarint(b, m.Applied)
 	}
-	if m.HasApplied && m.IsStalled {
-		b = append(b, 1)
+	if m.HasApplied && m.flags() != 0 {
+		b = append(b, m.flags())
 	}
 	return b
 }
@@ -127,7 +146,9 @@ func Decode(b []byte) (m Message, ok bool) {
 	if m.HasApplied = len(r.B) > 0; m.HasApplied {
 		m.Applied = r.Uvarint()
 	}
-	m.IsStalled = len(r.B) > 0 && r.B[0] == 1
+	if len(r.B) > 0 {
+		m.IsStalled, m.DeclinesOffer = r.B[0]&stalledFlag != 0, r.B[0]&declinesOfferFlag != 0
+	}
 	return m, !r.Bad && max(indexes, commands) <= batchCommands
 }
 
