@@ -32,6 +32,8 @@ type Options struct {
 	ReadTime time.Duration
 	// ReadFailures is how many reads fail. Each does with a probability of a quarter, until none is left.
 	ReadFailures int
+	// ShowsCorruption lets the store itself find a wrong checksum in those reads, so that it retires the file.
+	ShowsCorruption bool
 	// Neighbors write after the node's saves.
 	Neighbors []*Neighbor
 	// OnRead gets the result of each read.
@@ -68,7 +70,7 @@ func (*Log) SegmentBytes() uint64 { return SegmentBytes }
 
 // Read implements storageinfo.Log.
 func (l *Log) Read(load core.Load, use func(core.Loaded)) error {
-	delay, err := l.drawRead()
+	delay, err := l.drawRead(load)
 	time.Sleep(delay)
 	if err == nil {
 		err = l.Log.Read(load, use)
@@ -79,12 +81,15 @@ func (l *Log) Read(load core.Load, use func(core.Loaded)) error {
 	return err
 }
 
-func (l *Log) drawRead() (delay time.Duration, err error) {
+func (l *Log) drawRead(load core.Load) (delay time.Duration, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.options.ReadFailures > 0 && l.random.IntN(4) == 0 {
 		l.options.ReadFailures--
 		err = &os.PathError{Op: "read", Path: l.Dir(), Err: syscall.EIO}
+		if l.options.ShowsCorruption {
+			err = l.readZeros(load)
+		}
 	}
 	return time.Duration(l.random.Float64() * float64(l.options.ReadTime)), err
 }

@@ -77,7 +77,8 @@ func (d *disk) openLog() (err error) {
 	}
 	log := simlog.Wrap(d.store.Group(1), simlog.Options{
 		Seed: w.random.Uint64(), ReadTime: w.timeout / 100, ReadFailures: w.readFailures, Neighbors: d.neighbors, OnRead: d.noteRead,
-		OnExcess: func(details string) { w.Violate(bounds, "old log files stay", "%v: %s", d.host, details) },
+		ShowsCorruption: w.isShared,
+		OnExcess:        func(details string) { w.Violate(bounds, "old log files stay", "%v: %s", d.host, details) },
 	})
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/operatorsearch/internal/search"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/transport"
@@ -117,6 +118,26 @@ func (s *server) close() {
 		s.world.Note("%v has stopped: %v", s, err)
 	} else if err != nil {
 		s.world.Violate(progress, "a server stops without a cause", "%v: %v", s, err)
+	}
+}
+
+// submit proposes a command, and returns its index. The calls that services and pontoon-kv use take turns.
+func (s *server) submit(ctx context.Context, command []byte, id uint64) (index uint64, err error) {
+	switch state := s.node.State(); {
+	case id%4 == 1:
+		results, errs := s.node.ProposeAll(ctx, [][]byte{command})
+		return results[0].Index, errors.Join(errs...)
+	case id%4 == 2 && state.Role == raft.Leader:
+		_, err := hook.ProposeHeaded(ctx, s.node, hook.HeadedCommand{
+			Term: state.Term, BodyBytes: len(command) - 1,
+			Head:       func() ([]byte, error) { return command[:1], nil },
+			AppendBody: func(to []byte) []byte { return append(to, command[1:]...) },
+		})
+		s.world.locked(func() { index = s.world.indexes[id] })
+		return index, err
+	default:
+		result, err := s.node.Propose(ctx, command)
+		return result.Index, err
 	}
 }
 

@@ -189,10 +189,11 @@ func (w *world) propose(s *server, size int, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(w.ctx, limit)
 	defer cancel()
 	command := make([]byte, size)
-	binary.BigEndian.PutUint64(command, w.lastID.Add(1))
-	result, err := s.node.Propose(ctx, command)
+	id := w.lastID.Add(1)
+	binary.BigEndian.PutUint64(command, id)
+	index, err := s.submit(ctx, command, id)
 	if err == nil {
-		w.locked(func() { w.acknowledged = max(w.acknowledged, result.Index) })
+		w.locked(func() { w.acknowledged = max(w.acknowledged, index) })
 	}
 	return err
 }
