@@ -58,6 +58,8 @@ func dialOverTCP(t *testing.T, s *server, isSecure bool) *session {
 func TestPipelineIsExecutedAsFarAsItHasArrived(t *testing.T) {
 	t.Parallel()
 	s := newLoneServer(t, "")
+	s.pace.target = time.Hour // the machine may be busy
+	s.pace.bytes.Store(deferredMax)
 	for _, isSecure := range []bool{false, true} {
 		const count = 14 // more than three buffers, and less than TCP's first window
 		client, pipeline := dialOverTCP(t, s, isSecure), sets(count)
@@ -98,6 +100,7 @@ func TestDeferredCommandsAreBoundedOverAllConnections(t *testing.T) {
 	simulate(t, 0, func(c simulated) {
 		const clients, count = 12, 300
 		s, replies := c.servers[c.Leader()], make(chan string)
+		receivePipeline(s, sets(count)) // the server learns that the cluster is fast
 		for range clients {
 			go func() { replies <- receivePipeline(s, sets(count)) }()
 		}

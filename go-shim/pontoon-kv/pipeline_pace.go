@@ -1,0 +1,31 @@
+package main
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// paceTarget is how long the deferred commands of all connections should take to commit. On a slow link or disk, a
+	// longer entry would delay the heartbeats behind it, and time out although each of its commands has time enough.
+	paceTarget = 250 * time.Millisecond
+	// paceGrowth limits what one entry proves, because a shaped link lets a short burst pass at full speed.
+	paceGrowth = 32
+)
+
+// pace estimates how many bytes the cluster commits within a target time. It begins at zero.
+type pace struct {
+	target time.Duration
+	bytes  atomic.Int64
+}
+
+// observe takes the time of one entry. A quick entry only raises the estimate, since a longer one might be as quick.
+func (p *pace) observe(bytes int, took time.Duration) {
+	estimate := int64(float64(bytes) * min(float64(p.target)/float64(max(took, 1)), paceGrowth))
+	if took > p.target || estimate > p.bytes.Load() {
+		p.bytes.Store(estimate)
+	}
+}
+
+// reset follows an entry that failed, perhaps because it was too long.
+func (p *pace) reset() { p.bytes.Store(0) }
