@@ -201,9 +201,12 @@ func (t *Tree) readPersister(h *harness) error {
 
 // needsPersisterIn reports whether a file declares the persister, or a method of it that the harness or Pontoon calls.
 func (h *harness) needsPersisterIn(f sourceFile, name string) bool {
+	if containsAny(f.uses(), h.types) { // the student's file, whose methods may have any names
+		return f.declares(name)
+	}
 	called := namesIn(h.files).selectors
 	for _, method := range append([]string{"ReadRaftState", "ReadSnapshot", "RaftStateSize"}, savers...) {
-		called[method] = called[method] || (f.isLibrary() && !h.hasMethodsIn(f))
+		called[method] = called[method] || f.isLibrary()
 	}
 	return f.declares(name) || slices.ContainsFunc(f.functions(name), func(fn *ast.FuncDecl) bool { return called[fn.Name.Name] })
 }

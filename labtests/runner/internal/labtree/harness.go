@@ -93,12 +93,12 @@ func mainTests(files []sourceFile) (best sourceFile) {
 		}
 		signs, parts := 0, map[string]bool{"": true}
 		if f.name == "test_test.go" { // the shard controller has so few tests that a student's can outnumber them
-			signs++
+			signs = 2
 		}
 		for _, test := range tests {
 			parts[test.Part] = true
 			if firstTest.MatchString(test.Name) {
-				signs += 2
+				signs = max(signs, 1)
 			}
 		}
 		if rank := []int{signs, len(parts), len(tests)}; slices.Compare(rank, highest) > 0 {
@@ -118,14 +118,14 @@ func reach(root sourceFile, files []sourceFile) []sourceFile {
 	return reached
 }
 
-// declaresTestState reports whether a file declares a struct that holds the running test or a part of the tester.
+// declaresTestState reports whether a file declares a struct that holds the network or a part of the tester.
 func (t *Tree) declaresTestState(f sourceFile) bool {
 	tester := path.Join(t.Import, t.Directory("tester1"))
 	for _, spec := range f.types() {
 		for _, field := range fieldsOf(spec) {
 			pkg, name, _ := strings.Cut(strings.TrimLeft(field.Type, "*[]"), ".")
 			imported := f.importNamed(pkg)
-			if imported == "testing" || (strings.HasPrefix(imported, tester) && name != "Persister") {
+			if (imported != "" && name == "Network") || (strings.HasPrefix(imported, tester) && name != "Persister") {
 				return true
 			}
 		}
@@ -146,6 +146,7 @@ func (h *harness) add(files ...sourceFile) {
 
 // grow adds the other parts of a harness that was split into several files.
 func (h *harness) grow() {
+	shared := h.namesOfSolution()
 	for before := 0; before < len(h.files); {
 		before = len(h.files)
 		var types []string
@@ -156,19 +157,32 @@ func (h *harness) grow() {
 				types = append(types, spec.Name.Name)
 			}
 		}
-		types = slices.DeleteFunc(types, func(name string) bool { return name == "Persister" || name == "ApplyMsg" }) // the solution uses them too
+		types = slices.DeleteFunc(types, func(name string) bool { return slices.Contains(shared, name) })
 		h.add(filter(h.all, func(f sourceFile) bool { return !h.isIn(f) && h.isExtendedBy(f, types, called) })...)
 	}
 }
 
-// isExtendedBy reports whether the harness uses a method or a function of a file that works on the harness's types.
+// namesOfSolution returns the names that the solution uses. Some students declare their own types in config.go.
+func (h *harness) namesOfSolution() []string {
+	names := []string{"Persister", "ApplyMsg"}
+	for _, f := range h.all {
+		if (h.isIn(f) || h.hasMethodsIn(f)) && !slices.Contains(h.files, f) {
+			names = append(names, f.uses()...)
+		}
+	}
+	return names
+}
+
+// isExtendedBy reports whether the harness calls a file's method on its own types, or needs a type or a test file
+// that works on them. A function may share its file with the student's code, so a replacement copies it alone.
 func (h *harness) isExtendedBy(f sourceFile, types []string, called map[string]bool) bool {
 	for _, name := range types {
 		if slices.ContainsFunc(f.functions(name), func(fn *ast.FuncDecl) bool { return called[fn.Name.Name] }) {
 			return true
 		}
 	}
-	return slices.Contains(h.reached, f) && containsAny(f.uses(), types) && !h.hasMethodsIn(f)
+	hasUsedType := slices.ContainsFunc(f.types(), func(spec *ast.TypeSpec) bool { return h.uses(spec.Name.Name) })
+	return (hasUsedType || !f.isLibrary()) && slices.Contains(h.reached, f) && containsAny(f.uses(), types) && !h.hasMethodsIn(f)
 }
 
 // setUp returns the files that tell the lab's interface. Students add calls to the tests, which must not change the year.

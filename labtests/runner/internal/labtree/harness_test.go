@@ -86,3 +86,57 @@ func TestPartSelectsOrNamesEveryTest(t *testing.T) {
 		}
 	}
 }
+
+// appendTo extends a file of a package, or creates it.
+func appendTo(t *testing.T, dir, name, text string) {
+	t.Helper()
+	old, err := os.ReadFile(filepath.Join(dir, name))
+	if err != nil {
+		old = []byte("package raft\n")
+	}
+	writeFiles(t, dir, map[string]string{name: string(old) + text + "\n"})
+}
+
+// Under another Raft, a student's file would not compile as a part of the harness.
+func TestStudentsHelpersAreNotTheHarness(t *testing.T) {
+	const peek = "\nfunc note() {}\nfunc peek(rf *Raft) { _ = rf.log }"
+	for _, helper := range []string{
+		"func show(Role) {}",
+		"func (Role) Add() {}",
+		"func dump(*config) {}",
+		"import \"testing\"\ntype logger struct{ t *testing.T }",
+		"func (*Persister) Add() {}",
+	} {
+		dir := filepath.Join(writeYear(t, 2023), "src", "raft")
+		appendTo(t, dir, "config.go", "type Role int\nfunc init() { note(); new(sync.WaitGroup).Add(0) }")
+		appendTo(t, dir, "role.go", "func (rf *Raft) become(Role) {}")
+		appendTo(t, dir, "helper.go", helper+peek)
+		if got := strings.Join(mustFind(t, dir).Harness, " "); got != "config.go persister.go test_test.go" {
+			t.Errorf("%s: got %s", helper, got)
+		}
+	}
+}
+
+func TestStudentsElectionTestIsNotTheHarness(t *testing.T) {
+	dir := filepath.Join(writeYear(t, 2023), "src", "raft")
+	writeFiles(t, dir, map[string]string{
+		"test_test.go": testFile("make_config(t)", "ReElection2A"),
+		"mine_test.go": testFile("_ = Raft{}.log", "InitialElection"),
+	})
+	if got := strings.Join(mustFind(t, dir).Harness, " "); got != "config.go persister.go test_test.go" {
+		t.Error(got)
+	}
+}
+
+func TestPartInsideAStudentsTestKeepsTheOthersInTheirParts(t *testing.T) {
+	dir := writeYear(t, 2017)
+	tests := testFile("make_config(t)", "Basic", "SnapshotRPC", "Lab3A_Mine")
+	writeFiles(t, dir, map[string]string{"src/kvraft/test_test.go": strings.Replace(tests, "raft", "raftkv", 1)})
+	kv, err := mustFind(t, dir).For("kvraft")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if sel, err := kv[0].Select("3A", ""); err != nil || strings.Join(sel.Names, " ") != "TestBasic TestLab3A_Mine" {
+		t.Errorf("%+v, %v", sel, err)
+	}
+}

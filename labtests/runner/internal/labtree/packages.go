@@ -322,7 +322,7 @@ func (t *Tree) Student() []string { return strings.Fields(t.entry.Student) }
 // snapshots in its second.
 func (t *Tree) nameParts() {
 	named := slices.ContainsFunc(t.Tests, func(test Test) bool {
-		return test.Part != "" && (t.Harness == nil || slices.Contains(t.Harness, test.File))
+		return partSuffix.MatchString(test.Name) && (t.Harness == nil || slices.Contains(t.Harness, test.File))
 	})
 	for i := range t.Tests {
 		test, rest := &t.Tests[i], t.entry.Part
@@ -332,7 +332,7 @@ func (t *Tree) nameParts() {
 				rest = "B"
 			}
 		}
-		if test.Part == "" && (rest != "" || t.entry.Lab == 2) && !strings.HasPrefix(test.Name, "TestHarness") {
+		if !partSuffix.MatchString(test.Name) && (rest != "" || t.entry.Lab == 2) && !strings.HasPrefix(test.Name, "TestHarness") {
 			test.Part = string(t.number(t.entry)) + rest
 		}
 	}
