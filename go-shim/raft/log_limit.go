@@ -74,15 +74,16 @@ func (r *replica) isLogFull() bool {
 	if s.files == nil {
 		return false
 	}
-	isRestoring := r.applier.restoring > 0 && s.writing == 0
-	// A new server gets all entries since its download began, and can discard none during its Restore.
-	isAtLimit := r.isLogAtLimit() || (isRestoring && r.state.LogBytes >= r.space.plan.OutgrowsAt)
+	if r.space.plan.IsCrowded && r.isReplaying() {
+		return true // more entries would take the room of the snapshot that follows the replay
+	}
+	isAtLimit := r.isLogAtLimit()
 	room := decideLogRoom(logState{
 		snapshotUsesReserve: s.writing > 0 && s.files.UsesReserve(),
 		isAtLimit:           isAtLimit,
 		canCompact:          r.state.CommitIndex > r.state.SnapshotIndex+1,
 		snapshotsFail:       s.failure != nil || s.retry != 0,
-		isRestoring:         isRestoring,
+		isRestoring:         r.applier.restoring > 0 && s.writing == 0,
 	})
 	if room == logLimitedByDisk {
 		r.startDiskCheck()

@@ -49,7 +49,10 @@ func (r *replica) planSpace(facts space.Facts) space.Plan {
 	s := &r.space
 	r.refresh()
 	facts.SegmentBytes, facts.SnapshotBytes, facts.GrowsWithState = s.segmentBytes, r.snapshotBytes, s.growsWithState
-	facts.LogBytes, facts.StateBytes, facts.NextFileBytes = r.state.LogBytes, r.snapshots.size, r.nextFileBytes()
+	facts.LogBytes, facts.NextFileBytes = r.state.LogBytes, r.nextFileBytes()
+	if !r.durable.isEnabled {
+		facts.StateBytes = r.snapshots.size
+	}
 	for _, t := range r.protectedTransfers() {
 		facts.TransferNeedsFile = facts.TransferNeedsFile || !t.isInstalled
 	}
@@ -104,11 +107,16 @@ func (r *replica) warnOfLowSpace() {
 	}
 }
 
+// isReplaying reports whether the FSM is restoring a snapshot, or applying the entries that have waited for that.
+func (r *replica) isReplaying() bool {
+	return r.applier.restoring > 0 || r.applier.applied < min(r.snapshots.replayEnd, r.state.CommitIndex)
+}
+
 // isLogDueForSnapshot reports whether the log is long enough for a snapshot. One during a replay would write the
-// whole state to discard a few entries, so it waits, unless the full log is rejecting the leader's entries.
+// whole state to discard a few entries, so it waits, unless new entries lack room in the log or on the volume.
 func (r *replica) isLogDueForSnapshot() bool {
-	isReplaying := r.applier.applied < min(r.snapshots.replayEnd, r.state.CommitIndex)
-	if isReplaying && !r.requests.hasRejectedEntries {
+	lacksRoom := r.requests.hasRejectedEntries || r.space.plan.IsTight
+	if r.isReplaying() && !lacksRoom {
 		return false
 	}
 	return r.state.LogBytes >= r.space.plan.SnapshotAt

@@ -74,7 +74,7 @@ func TestNoSnapshotBeginsDuringTheReplay(t *testing.T) {
 		trigger = 10 << 10
 		c.fsms[follower].applyTime.Store(int64(10 * time.Millisecond))
 		c.Start(follower)
-		c.catchesUp(follower, leader)
+		c.within(time.Minute, "a snapshot", func() bool { return c.Nodes[follower].State().SnapshotIndex > 0 })
 		if saves, state := c.fsms[follower].saves.Load(), c.Nodes[follower].State(); saves != 1 || state.SnapshotIndex < 100 {
 			c.Errorf("%d snapshots, the last at index %d", saves, state.SnapshotIndex)
 		}
@@ -189,4 +189,28 @@ func TestCorruptLogFileIsReportedUntilAStartNoLongerNeedsIt(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReplayUnderWritesDoesNotFillTheVolume(t *testing.T) {
+	replayUnderWrites(t, 0, 32*time.Second)
+	replayUnderWrites(t, 80<<10, 50*time.Second) // the snapshot is larger than the reserve
+}
+
+func replayUnderWrites(t *testing.T, stateBytes uint64, restoreTime time.Duration) {
+	runTiny(t, bulkOptions{stateBytes: stateBytes}, func(c *bulk) {
+		leader, follower, _ := c.roles()
+		c.write(leader, 40, 1<<10)
+		c.catchesUp(follower, leader)
+		c.Crash(follower)
+		c.fsms[follower].restoreTime.Store(int64(restoreTime))
+		c.fsms[follower].applyTime.Store(int64(60 * time.Millisecond))
+		checkFit := c.limitVolume(follower, 512<<10)
+		c.Start(follower)
+		for range 700 {
+			c.write(leader, 1, 1<<10)
+			time.Sleep(100 * time.Millisecond)
+			checkFit()
+		}
+		c.catchesUp(follower, leader)
+	})
 }

@@ -11,7 +11,7 @@ type Facts struct {
 	GrowsWithState bool   // it is the default, the log is on disk, and each compaction writes the whole state
 
 	LogBytes   uint64
-	StateBytes uint64 // the size of the stored snapshot
+	StateBytes uint64 // the size of the stored snapshot, or 0 if a compaction writes no file
 	// NextFileBytes is the size of the snapshot file that the node may have to begin next.
 	NextFileBytes uint64
 	// FileWants is the free space for which a snapshot file waits now, or 0.
@@ -28,6 +28,10 @@ type Plan struct {
 	OutgrowsAt uint64
 	// IsShort is true if either volume is below its reserve.
 	IsShort bool
+	// IsTight is true if a longer log might not fit, or might leave no room for a snapshot that is due.
+	IsTight bool
+	// IsCrowded is true if a long log has left only the room that its compaction needs.
+	IsCrowded bool
 
 	DropsRedundantFile bool // the snapshot file of a DurableFSM, unless a follower needs it
 	DropsOldFiles      bool // the older snapshots that followers are downloading
@@ -47,6 +51,9 @@ func Decide(f Facts) Plan {
 	if f.Log.IsShort() {
 		plan.OutgrowsAt = f.halfOfLogsRoom()
 	}
+	plan.IsTight = min(f.Log.Free, f.Snapshots.Free) < f.LogBytes || f.Snapshots.Free < f.Snapshots.Reserve+f.StateBytes*3/2
+	lacksRoom := f.Log.IsShort() || f.sharedFree() < f.Snapshots.Reserve+f.StateBytes
+	plan.IsCrowded = lacksRoom && f.LogBytes >= f.halfOfLogsRoom()
 	plan.SnapshotAt = min(f.SnapshotBytes, plan.OutgrowsAt)
 	if f.GrowsWithState {
 		plan.SnapshotAt = f.growingTrigger()
@@ -78,6 +85,9 @@ func mustFree(v Volume, isNeededByTransfer bool) bool {
 	return v.IsShort()
 }
 
+// sharedFree is the space for which the log and a snapshot compete. If one volume has more, they are not the same.
+func (f Facts) sharedFree() uint64 { return max(f.Log.Free, f.Snapshots.Free) }
+
 // halfOfLogsRoom leaves the other half for the writes during a snapshot. Compacting less than a file frees nothing.
 func (f Facts) halfOfLogsRoom() uint64 { return max((f.LogBytes+f.Log.Free)/2, f.SegmentBytes) }
 
@@ -88,7 +98,7 @@ func (f Facts) growingTrigger() uint64 {
 	room := minus(f.LogBytes+f.Snapshots.Free, f.StateBytes) // for the log, beside a second snapshot
 	// The state may grow by the whole log, which grows further while the file is written.
 	comfortable := max(min(half, minus(room, f.Snapshots.Reserve+half)), f.SnapshotBytes)
-	lastChance := max(minus(room, min(f.StateBytes, f.SegmentBytes)), f.SegmentBytes)
+	lastChance := max(minus(f.LogBytes+f.sharedFree(), f.StateBytes+min(f.StateBytes, f.SegmentBytes)), f.SegmentBytes)
 	return min(comfortable, lastChance, f.halfOfLogsRoom())
 }
 

@@ -24,6 +24,7 @@ func TestTriggerTable(t *testing.T) {
 		{"the state might outgrow the room", 0, 1024, 100, free(1764), free(1764), 200},
 		{"a tight volume", 0, 1024, 10, free(1150), free(1150), 64},
 		{"the snapshot would not fit later", 0, 100, 10, free(140), free(140), 34},
+		{"the snapshots' own volume is tight", 0, 10, 10, free(1000), free(19), 64},
 		{"the log would not fit", 0, 0, 10, free(50), free(50), 30},
 		{"a full volume", 0, 0, 1, free(0), free(0), 16},
 		{"the log's own volume is smaller than the state", 0, 2048, 100, free(900), free(5000), 500},
@@ -38,6 +39,27 @@ func TestTriggerTable(t *testing.T) {
 		}
 		if got := Decide(facts).SnapshotAt; got != row.want {
 			t.Errorf("%s: a snapshot at %d, want %d", row.name, got, row.want)
+		}
+	}
+}
+
+func TestRoomDuringAReplay(t *testing.T) {
+	for _, row := range []struct {
+		state, log, logFree, snapshotsFree uint64
+		isTight, isCrowded                 bool
+	}{
+		{1024, 600, 2400, 2400, false, false},
+		{1024, 1400, 1600, 1600, true, false},
+		{1024, 1900, 1100, 1100, true, true},
+		{1024, 100, 1100, 1100, true, false},
+		{1024, 1900, 1100, 9000, true, false},
+		{0, 600, 400, 400, true, false},
+		{0, 900, 100, 9000, true, true},
+		{0, 10, 5, 5, true, false},
+	} {
+		plan := Decide(Facts{Log: free(row.logFree), Snapshots: free(row.snapshotsFree), SegmentBytes: 16, LogBytes: row.log, StateBytes: row.state})
+		if plan.IsTight != row.isTight || plan.IsCrowded != row.isCrowded {
+			t.Errorf("%+v: got %+v", row, plan)
 		}
 	}
 }

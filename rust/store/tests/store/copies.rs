@@ -87,7 +87,10 @@ impl Shared {
     }
 
     fn retire(&mut self) -> Result<(), Error> {
-        (0..5).fold(Ok(()), |_, _| self.store.retire_corrupt_files())
+        for _ in 0..4 {
+            let _ = self.store.retire_corrupt_files(); // each call makes one copy
+        }
+        self.store.retire_corrupt_files()
     }
 
     fn files(&self) -> usize {
@@ -197,7 +200,7 @@ fn copies_lose_nothing_in_a_power_cut_at_any_step() {
     cut_power_at_every_step(20, Shared::retire);
 }
 
-/// This is the bound that the manual states for a shared log.
+/// The manual allows four times, for many quiet groups that need a little over half of the old segments.
 #[test]
 fn shared_log_stays_within_three_times_its_largest_content() {
     for seed in 0..4 {
