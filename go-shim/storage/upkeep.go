@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -15,6 +16,8 @@ type upkeep struct {
 	shrunk  time.Time
 	retired time.Time
 	corrupt error // why a start would fail
+
+	hasNewSnapshot atomic.Bool // since the latest attempt to retire files; it may have replaced the corrupt data
 
 	protecting     sync.Mutex
 	protectedUntil time.Time
@@ -67,7 +70,9 @@ func (l groupLog) RetireCorruptFiles() error {
 	u := &l.disk.upkeep
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if core.CanRetireFiles() && time.Since(u.retired) >= checkPause {
+	hasNewSnapshot := u.hasNewSnapshot.Swap(false)
+	isDue := time.Since(u.retired) >= checkPause || (hasNewSnapshot && u.corrupt != nil)
+	if core.CanRetireFiles() && isDue {
 		u.corrupt = nil
 		err := l.disk.store.RetireCorruptFiles()
 		if errors.Is(err, core.ErrDecode) || errors.Is(err, core.ErrStorage) {
