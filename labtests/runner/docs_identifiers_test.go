@@ -29,6 +29,7 @@ var foreignNames = []string{
 	"io_ordering.md",    // openraft's documentation
 	"RequiresMountsFor", // systemd
 	"CAP_CHOWN",         // Linux
+	"MALLOC_ARENA_MAX",  // glibc
 	"getpwuid_r",        // the C library
 	"minReadySeconds",   // Kubernetes
 	"OnDelete",          // Kubernetes

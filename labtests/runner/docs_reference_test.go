@@ -51,8 +51,8 @@ var optionKinds = []struct {
 	},
 }
 
-// foreignOptions are flags of go, cargo and tests, and the requests for help.
-var foreignOptions = []string{"mod", "modfile", "overlay", "features", "record", "compare", "h", "help"}
+// foreignOptions are flags of go, the linker, cargo and tests, and the requests for help.
+var foreignOptions = []string{"mod", "modfile", "overlay", "ldflags", "lunwind", "features", "record", "compare", "h", "help"}
 
 // unknownOptions returns a function that lists the options in a page that the files do not define.
 func unknownOptions(files map[string]string) func(page string) []string {
