@@ -21,7 +21,6 @@ func init() {
 	}
 }
 
-// StorageInfo implements storageinfo.Described.
-func (l slowLog) StorageInfo() storageinfo.Info {
-	return simlog.Wrap(l.Storage, simlog.Options{}).StorageInfo()
-}
+// StorageInfo implements storageinfo.Described. The cache keeps its default size. A scaled one would hold a single
+// command, and give the FSM other batches than in the releases with which the times are compared.
+func (l slowLog) StorageInfo() storageinfo.Info { return storageinfo.Of(l.Storage) }

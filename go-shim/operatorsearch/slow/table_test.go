@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pontoon.dev/go-shim/raft"
@@ -278,6 +279,7 @@ func (w *world) run() []result {
 	await(w.recovery(), haveEnded)
 	w.Log("the slow part recovers")
 	close(w.recovered)
+	synctest.Wait() // or a server could pass as healthy before it has taken the requests that waited for its disk
 	await(w.promptly(), haveEnded)
 	await(w.promptly(), func() bool { return w.health() == nil })
 	results := make([]result, len(done))
