@@ -97,7 +97,8 @@ func TestOnePass(t *testing.T) {
 	report := Do(context.Background(), s.Job)
 	want := "^" + regexp.QuoteMeta("Test (2A): a ...\n  ... Passed --   3.0  3   38    1016    0\nno newline at its end\n    test_test.go:9: not today\nPASS\nok  \t6.5840/raft\t") + `\d+\.\d{3}s\n$`
 	s.want(t, s.out.String(), want)
-	if s.most != 2 || report.Failed() != 0 || len(report.Runs) != 3 || s.Keeper.Made() || s.err.Len() > 0 {
+	s.want(t, s.err.String(), `^labrun: TestC was skipped: it called t.Skip\n$`)
+	if s.most != 2 || report.Failed() != 0 || len(report.Runs) != 3 || s.Keeper.Made() {
 		t.Errorf("%d side by side, %+v, said %q", s.most, report, &s.err)
 	}
 }

@@ -171,6 +171,11 @@ func (v *view) close(r *Report) {
 		v.tellSoonest(r)
 	}
 	v.tellCheck()
+	for _, row := range r.Rows() {
+		if row.Skipped > 0 {
+			v.warn(row.Test + " was skipped: it called t.Skip")
+		}
+	}
 	var text strings.Builder
 	if v.job.Count > 1 || r.Abandoned > 0 {
 		r.table(&text)
