@@ -59,10 +59,14 @@ func subject(t *trace.Trace, l *trace.Line) string {
 	if l.Server == trace.None {
 		return "your code"
 	}
+	names := map[uint16]string{}
 	for i := range t.Events {
-		if e := &t.Events[i]; e.Kind == trace.Group && e.Group == l.Group {
-			return fmt.Sprintf("server %d of group %s", l.Server, cmp.Or(e.Text, fmt.Sprint(e.Group)))
+		if e := &t.Events[i]; e.Kind == trace.Group {
+			names[e.Group] = cmp.Or(names[e.Group], e.Text, fmt.Sprint(e.Group))
 		}
+	}
+	if name, ok := names[l.Group]; ok && len(names) > 1 {
+		return fmt.Sprintf("server %d of group %s", l.Server, name)
 	}
 	return fmt.Sprintf("server %d", l.Server)
 }
