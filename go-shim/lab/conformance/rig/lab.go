@@ -45,7 +45,9 @@ func newConstructor(function any) (*constructor, error) {
 		return nil, fmt.Errorf("%v does not have the lab's methods ReadRaftState and Copy", m.persister)
 	}
 	message := reflect.Zero(m.message)
-	if index := field(message, "CommandIndex", "Index"); field(message, "Command").Kind() != reflect.Interface || !(index.CanInt() || index.CanUint()) {
+	index := field(message, "CommandIndex", "Index")
+	hasIndex := index.CanInt() || index.CanUint()
+	if !hasIndex || field(message, "Command").Kind() != reflect.Interface {
 		return nil, fmt.Errorf("%v does not have the lab's fields Command and CommandIndex", m.message)
 	}
 	return m, nil

@@ -181,8 +181,11 @@ func (h *harness) isExtendedBy(f sourceFile, types []string, called map[string]b
 			return true
 		}
 	}
+	if !slices.Contains(h.reached, f) || h.hasMethodsIn(f) {
+		return false
+	}
 	hasUsedType := slices.ContainsFunc(f.types(), func(spec *ast.TypeSpec) bool { return h.uses(spec.Name.Name) })
-	return (hasUsedType || !f.isLibrary()) && slices.Contains(h.reached, f) && containsAny(f.uses(), types) && !h.hasMethodsIn(f)
+	return (hasUsedType || !f.isLibrary()) && containsAny(f.uses(), types)
 }
 
 // setUp returns the files that tell the lab's interface. Students add calls to the tests, which must not change the year.
