@@ -17,6 +17,9 @@ type spaceState struct {
 
 	log  space.Volume
 	plan space.Plan
+	// awaitsSweep is true from a new snapshot until the volumes are measured without the previous file. Meanwhile
+	// the plan sees too little room, and would make the next snapshot due early.
+	awaitsSweep bool
 
 	// These keep a lasting shortage from filling the node's log with one message.
 	isLowLogged, isFailureLogged bool
@@ -68,6 +71,14 @@ func (r *replica) planSpace(facts space.Facts) space.Plan {
 	return s.plan
 }
 
+// noteSweep follows a check of the disk that began with this snapshot file in storage.
+func (r *replica) noteSweep(stored string) {
+	if r.space.awaitsSweep && stored == r.snapshots.name {
+		r.space.awaitsSweep = false
+		r.checkSnapshotSoon()
+	}
+}
+
 // nextFileBytes returns the room that another snapshot file needs. It is 0 while the volume already holds one.
 func (r *replica) nextFileBytes() uint64 {
 	switch s := &r.snapshots; {
@@ -116,7 +127,7 @@ func (r *replica) isReplaying() bool {
 // whole state to discard a few entries, so it waits, unless new entries lack room in the log or on the volume.
 func (r *replica) isLogDueForSnapshot() bool {
 	lacksRoom := r.requests.hasRejectedEntries || r.space.plan.IsTight
-	if r.isReplaying() && !lacksRoom {
+	if r.space.awaitsSweep || (r.isReplaying() && !lacksRoom) {
 		return false
 	}
 	return r.state.LogBytes >= r.space.plan.SnapshotAt

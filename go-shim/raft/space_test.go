@@ -214,3 +214,21 @@ func replayUnderWrites(t *testing.T, stateBytes uint64, restoreTime time.Duratio
 		c.catchesUp(follower, leader)
 	})
 }
+
+// While a snapshot is written, the volume has two files, and no room for a third.
+func TestSnapshotDoesNotMakeTheNextOneDue(t *testing.T) {
+	const stateBytes, writes = 300 << 10, 300 // more than the buffer of the file
+	runTiny(t, bulkOptions{stateBytes: stateBytes}, func(c *bulk) {
+		leader, _, _ := c.roles()
+		checkFit := c.limitVolume(leader, 3*stateBytes)
+		c.fsms[leader].flushTime.Store(int64(3 * time.Second))
+		for range writes {
+			c.write(leader, 1, 1<<10)
+			time.Sleep(250 * time.Millisecond)
+			checkFit()
+		}
+		if saves := c.fsms[leader].saves.Load(); saves > writes/32 { // the default trigger is at least 32 KiB
+			c.Errorf("%d snapshots", saves)
+		}
+	})
+}
