@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
@@ -21,10 +20,8 @@ var (
 	indexKey     = []byte("index")
 )
 
-// A command is the name of a counter. The commands that later versions add will have this prefix.
-const reserved = "\x00op:"
-
-// counters is the state machine.
+// counters is the state machine. A command is the name of a counter to increment. No name is empty,
+// so a later version can propose an empty command to mark where a new format begins.
 type counters struct {
 	path string
 	mu   sync.RWMutex // Restore replaces db while the HTTP handlers read it
@@ -74,10 +71,10 @@ func put(tx *bbolt.Tx, bucket, key []byte, value uint64) error {
 func (c *counters) ApplyBatch(entries []raft.Entry) (results []any, err error) {
 	err = c.db.Update(func(tx *bbolt.Tx) error {
 		for _, entry := range entries {
-			if strings.HasPrefix(string(entry.Command), reserved) {
+			if len(entry.Command) == 0 {
 				return fmt.Errorf("entry %d has an unknown command: upgrade this server", entry.Index)
 			}
-			if len(entry.Command) == 0 || len(entry.Command) > bbolt.MaxKeySize {
+			if len(entry.Command) > bbolt.MaxKeySize {
 				results = append(results, fmt.Errorf("a name must have 1 to %d bytes", bbolt.MaxKeySize))
 				continue
 			}

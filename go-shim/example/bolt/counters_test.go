@@ -31,8 +31,19 @@ func TestUnknownCommandFailsItsBatchAndStoresNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	_, applyErr := c.ApplyBatch([]raft.Entry{{Index: 1, Command: []byte("visits")}, {Index: 2, Command: []byte(reserved + "reset")}})
+	_, applyErr := c.ApplyBatch([]raft.Entry{{Index: 1, Command: []byte("visits")}, {Index: 2}})
 	if index, err := c.DurableIndex(); applyErr == nil || index != 0 || err != nil {
 		t.Errorf("ApplyBatch returned %v, and the index is %d: %v", applyErr, index, err)
+	}
+}
+
+func TestNameMayHaveAnyBytes(t *testing.T) {
+	c := &counters{path: t.TempDir() + "/state.db"}
+	if err := c.open(); err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if results, err := c.ApplyBatch([]raft.Entry{{Index: 1, Command: []byte("\x00op:\xff")}}); err != nil || results[0] != uint64(1) {
+		t.Errorf("ApplyBatch returned %v, %v", results, err)
 	}
 }

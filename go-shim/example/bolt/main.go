@@ -63,10 +63,6 @@ func run(config cluster.Config, clients net.Listener, wrap func(*counters) raft.
 		reply(w, "initialized", server.Init(r.Context()))
 	})
 	http.HandleFunc("POST /{name}", func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.PathValue("name"), reserved) {
-			http.Error(w, "this name is reserved", http.StatusBadRequest)
-			return
-		}
 		result, err := server.Propose(r.Context(), []byte(r.PathValue("name")))
 		if invalid, ok := result.Value.(error); ok {
 			http.Error(w, invalid.Error(), http.StatusBadRequest)

@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -27,11 +26,10 @@ type counters struct {
 	values map[string]int
 }
 
-// A command is the name of a counter. The commands that later versions add will have this prefix.
-const reserved = "\x00op:"
-
+// Apply increments the counter that the command names. No name is empty, so a later version can propose
+// an empty command to mark where a new format begins.
 func (c *counters) Apply(entry raft.Entry) any {
-	if strings.HasPrefix(string(entry.Command), reserved) {
+	if len(entry.Command) == 0 {
 		log.Panicf("entry %d has an unknown command: upgrade this server", entry.Index)
 	}
 	c.mu.Lock()
@@ -64,10 +62,6 @@ func main() {
 		reply(w, "initialized", server.Init(r.Context()))
 	})
 	http.HandleFunc("POST /{name}", func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.PathValue("name"), reserved) {
-			http.Error(w, "this name is reserved", http.StatusBadRequest)
-			return
-		}
 		result, err := server.Propose(r.Context(), []byte(r.PathValue("name")))
 		reply(w, result.Value, err)
 	})

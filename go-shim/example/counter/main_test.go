@@ -118,5 +118,11 @@ func TestUnknownCommandStopsTheServer(t *testing.T) {
 			t.Errorf("Apply ended with %s", cause)
 		}
 	}()
-	(&counters{values: map[string]int{}}).Apply(raft.Entry{Command: []byte(reserved + "reset")})
+	(&counters{values: map[string]int{}}).Apply(raft.Entry{})
+}
+
+func TestNameMayHaveAnyBytes(t *testing.T) {
+	if value := (&counters{values: map[string]int{}}).Apply(raft.Entry{Command: []byte("\x00op:\xff")}); value != 1 {
+		t.Errorf("the counter is %v", value)
+	}
 }
