@@ -40,7 +40,7 @@ func (c *connection) deferGroup() bool {
 	if bytes < deferredMin || bytes > deferredMax || c.raw.hasOverdueInput() {
 		return false
 	}
-	if c.server.deferredBytes.Add(added) > min(deferredTotalMax, c.server.pace.bytes.Load()) {
+	if c.server.deferredBytes.Add(added) > min(deferredTotalMax, c.server.pace.estimate()) {
 		c.server.deferredBytes.Add(-added)
 		return false
 	}

@@ -54,3 +54,21 @@ func TestPipelineMayBeginWithAuth(t *testing.T) {
 		}
 	})
 }
+
+func TestPipelineDoesNotRelyOnTheEarlierSpeedOfALink(t *testing.T) {
+	const count = 250
+	for name, meanwhile := range map[string]string{"idle": "", "short writes": pack("SET", "a", "1")} {
+		simulate(t, 0, func(c simulated) {
+			s := c.servers[c.Leader()]
+			receivePipeline(s, sets(count))
+			c.Network.SetLinks(rafttest.Link{Delay: 5 * time.Millisecond, BytesPerSecond: 256 << 10})
+			for range 20 {
+				receivePipeline(s, meanwhile)
+				time.Sleep(100 * time.Millisecond)
+			}
+			if got := receivePipeline(s, sets(count)); got != strings.Repeat("+OK\r\n", count) {
+				c.Errorf("%s: %.100q", name, strings.ReplaceAll(got, "+OK\r\n", ""))
+			}
+		})
+	}
+}

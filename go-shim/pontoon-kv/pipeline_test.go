@@ -59,7 +59,7 @@ func TestPipelineIsExecutedAsFarAsItHasArrived(t *testing.T) {
 	t.Parallel()
 	s := newLoneServer(t, "")
 	s.pace.target = time.Hour // the machine may be busy
-	s.pace.bytes.Store(deferredMax)
+	s.pace.set(deferredMax)
 	for _, isSecure := range []bool{false, true} {
 		const count = 14 // more than three buffers, and less than TCP's first window
 		client, pipeline := dialOverTCP(t, s, isSecure), sets(count)
