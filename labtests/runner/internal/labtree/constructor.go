@@ -78,7 +78,7 @@ func (h *harness) argumentsOfMake() int {
 			}
 		}
 	}
-	if !slices.ContainsFunc(h.all, func(f sourceFile) bool { return f.declares("Persister") }) {
+	if !slices.ContainsFunc(h.all, func(f sourceFile) bool { return f.declares("Persister") || f.importOf("Persister") != "" }) {
 		return len(usualMake) - 1
 	}
 	return len(usualMake)

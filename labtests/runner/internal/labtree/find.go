@@ -194,6 +194,7 @@ func (t *Tree) readTests() error {
 			t.Tests = append(t.Tests, testsOf(base, file)...)
 		}
 	}
+	t.dropStrayParts()
 	if !t.OfRaft() {
 		t.nameParts()
 	}

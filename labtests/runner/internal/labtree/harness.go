@@ -20,7 +20,10 @@ var (
 
 // isIn reports whether a file declares the solution, so that it cannot stay when that is replaced.
 func (s solution) isIn(f sourceFile) bool {
-	return f.declares(s.constructors...) || (f.declares(s.types...) && !s.isStartedBy(f))
+	if f.declares(s.constructors...) {
+		return f.declares(s.types...) || !f.createsNetwork()
+	}
+	return f.declares(s.types...) && !s.isStartedBy(f)
 }
 
 func (s solution) isStartedBy(f sourceFile) bool { return containsAny(f.uses(), s.constructors) }
@@ -46,12 +49,15 @@ type harness struct {
 func (t *Tree) findHarness(s solution) (*harness, error) {
 	h := &harness{solution: s, all: parseBuilt(t.Dir)}
 	if h.tests = mainTests(h.all); h.tests.File == nil {
+		h.tests = mainTests(parseResolved(t.Dir)) // they may need a build tag, such as race
+	}
+	if h.tests.File == nil {
 		return nil, t.explainMissing(h, "has no tests")
 	}
 	candidates := filter(h.all, func(f sourceFile) bool { return !s.isIn(f) })
 	h.reached = reach(h.tests, candidates)
 	setsUp := func(f sourceFile) bool {
-		return selectors(f.File)["MakeNetwork"] || t.declaresTestState(f) || (s.isStartedBy(f) && !s.hasMethodsIn(f))
+		return f.createsNetwork() || f.holdsRaft() || t.declaresTestState(f) || (s.isStartedBy(f) && !s.hasMethodsIn(f))
 	}
 	h.add(filter(h.reached, setsUp)...)
 	if !slices.ContainsFunc(h.files, s.isStartedBy) { // since 2026, only a server's program uses that file
@@ -85,6 +91,10 @@ var firstTest = regexp.MustCompile(`^TestInitialElection(\d[A-Z]?)?$`)
 
 // mainTests returns the test file that is most likely the course's. It must compile, while the others may be left out.
 func mainTests(files []sourceFile) (best sourceFile) {
+	usualName := "test_test.go"
+	if importsPackage(files, "raftapi") {
+		usualName = "" // since 2025, a file of that name is the student's
+	}
 	var highest []int
 	for _, f := range files {
 		tests := testsOf(f.name, f.File)
@@ -92,7 +102,7 @@ func mainTests(files []sourceFile) (best sourceFile) {
 			continue
 		}
 		signs, parts := 0, map[string]bool{"": true}
-		if f.name == "test_test.go" { // the shard controller has so few tests that a student's can outnumber them
+		if f.name == usualName { // the shard controller has so few tests that a student's can outnumber them
 			signs = 2
 		}
 		for _, test := range tests {
@@ -131,6 +141,15 @@ func (t *Tree) declaresTestState(f sourceFile) bool {
 		}
 	}
 	return false
+}
+
+func (f sourceFile) createsNetwork() bool { return selectors(f.File)["MakeNetwork"] }
+
+// holdsRaft reports whether a file declares a struct that holds a Raft by its interface, as the tests' server does since 2025.
+func (f sourceFile) holdsRaft() bool {
+	return slices.ContainsFunc(f.types(), func(spec *ast.TypeSpec) bool {
+		return slices.ContainsFunc(fieldsOf(spec), func(field Variable) bool { return field.Type == "raftapi.Raft" })
+	})
 }
 
 func fieldsOf(spec *ast.TypeSpec) []Variable {
@@ -200,8 +219,10 @@ func (h *harness) uses(names ...string) bool {
 	return slices.ContainsFunc(h.files, func(f sourceFile) bool { return containsAny(f.uses(), names) || f.declares(names...) })
 }
 
-func (h *harness) imports(name string) bool {
-	return slices.ContainsFunc(importsOf(h.files), func(imported string) bool { return path.Base(imported) == name })
+func (h *harness) imports(name string) bool { return importsPackage(h.files, name) }
+
+func importsPackage(files []sourceFile, name string) bool {
+	return slices.ContainsFunc(importsOf(files), func(imported string) bool { return path.Base(imported) == name })
 }
 
 // adopt makes h the harness of the package to test, with the main test file last, and reads the tests.

@@ -77,6 +77,9 @@ func TestPartSelectsOrNamesEveryTest(t *testing.T) {
 	for _, c := range []struct{ tests, part, selected, leftOut string }{
 		{"Vote2A Vote2AHidden Agree2B Mine Mine4A", "2A", "TestVote2A TestVote2AHidden", "TestMine TestMine4A"},
 		{"Vote2A Mine Mine4A HarnessOfMine", "raft", "TestVote2A TestMine TestMine4A TestHarnessOfMine", ""},
+		{"Vote2A Mine", "2", "TestVote2A", "TestMine"},
+		{"Vote2A Mine", "all", "TestVote2A", "TestMine"},
+		{"ReElection Lab3B_Mine", "2", "TestReElection TestLab3B_Mine", ""},
 		{"ReElection BasicAgree UnreliableAgree Figure8 Mine", "2C", "TestUnreliableAgree TestFigure8", "TestMine"},
 	} {
 		writeFiles(t, dir, map[string]string{"src/raft/test_test.go": testFile("make_config(t)", strings.Fields(c.tests)...)})
@@ -138,5 +141,55 @@ func TestPartInsideAStudentsTestKeepsTheOthersInTheirParts(t *testing.T) {
 	}
 	if sel, err := kv[0].Select("3A", ""); err != nil || strings.Join(sel.Names, " ") != "TestBasic TestLab3A_Mine" {
 		t.Errorf("%+v, %v", sel, err)
+	}
+}
+
+func TestStudentsAdditionsKeepTheHarness(t *testing.T) {
+	const method = "func (rf *Raft) peek() { _ = rf.log }"
+	for name, c := range map[string]struct {
+		year            int
+		pkg, file, text string
+	}{
+		"constructor beside the network": {2023, "kvraft", "config.go", "func StartServer() {}"},
+		"method in the server of 2025":   {2025, "raft1", "server.go", method},
+		"method in the server of 2026":   {2026, "raft1", "server.go", method},
+		"tests under the older name":     {2025, "raft1", "test_test.go", "import \"testing\"\nfunc TestMine(t *testing.T) {}"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := writeYear(t, c.year)
+			harness := func() []string {
+				trees, err := mustFind(t, dir).For(c.pkg)
+				if err != nil {
+					t.Fatal(err)
+				}
+				return trees[0].Harness
+			}
+			want := harness()
+			appendTo(t, filepath.Join(dir, "src", c.pkg), c.file, c.text)
+			if got := harness(); !slices.Equal(got, want) {
+				t.Errorf("got %v, want %v", got, want)
+			}
+		})
+	}
+}
+
+func TestServerOf2025MayCallMakeThroughAHelper(t *testing.T) {
+	dir := filepath.Join(writeYear(t, 2025), "src", "raft1")
+	server, err := os.ReadFile(filepath.Join(dir, "server.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeFiles(t, dir, map[string]string{"server.go": strings.ReplaceAll(string(server), "Make(", "makeLogged(")})
+	appendTo(t, dir, "raft.go", "var makeLogged = Make")
+	if tree := mustFind(t, dir); !slices.Contains(tree.Harness, "server.go") || !tree.Takes(labtree.Storage) {
+		t.Errorf("harness %v, Make %v", tree.Harness, tree.Make)
+	}
+}
+
+func TestTestsMayNeedABuildTag(t *testing.T) {
+	dir := writeYear(t, 2023)
+	writeFiles(t, dir, map[string]string{"src/raft/test_test.go": "//go:build race\n\n" + testFile("make_config(t)", "Vote2A")})
+	if got := strings.Join(mustFind(t, dir).Harness, " "); got != "config.go persister.go test_test.go" {
+		t.Error(got)
 	}
 }

@@ -20,7 +20,7 @@ func (t *Tree) readModified(why error) error {
 	t.Digit = cmp.Or(digitOf(t.Tests), '2')
 	t.numberTests()
 
-	h := namesIn(filter(files, func(f sourceFile) bool { return selectors(f.File)["MakeNetwork"] }))
+	h := namesIn(filter(files, sourceFile.createsNetwork))
 	if err := t.readLayout(networkOf(files), "1.22"); err != nil {
 		return err
 	}
@@ -50,6 +50,7 @@ func (t *Tree) readAnyPackage(files []sourceFile, why error) error {
 	if t.Tests == nil {
 		return why
 	}
+	t.dropStrayParts()
 	return nil
 }
 

@@ -13,14 +13,19 @@ import (
 	"strings"
 )
 
-// parseBuilt is parseDir for the files that go builds. It also finds the names that each file leaves to others.
+// parseBuilt is parseResolved for the files that go builds.
 func parseBuilt(dir string) []sourceFile {
+	return filter(parseResolved(dir), func(f sourceFile) bool {
+		isBuilt, err := build.Default.MatchFile(dir, f.name)
+		return isBuilt || err != nil
+	})
+}
+
+// parseResolved is like parseDir, but also finds the names that each file leaves to others.
+func parseResolved(dir string) []sourceFile {
 	var files []sourceFile
 	names, _ := GoFiles(dir)
 	for _, name := range names {
-		if isBuilt, err := build.Default.MatchFile(dir, name); err == nil && !isBuilt {
-			continue
-		}
 		if file, _ := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, name), nil, 0); file != nil && file.Name.Name != "" {
 			files = append(files, sourceFile{file, name})
 		}

@@ -29,6 +29,17 @@ var raftTopics = []*regexp.Regexp{
 	regexp.MustCompile(`Snapshot`),
 }
 
+// dropStrayParts keeps a student's test such as TestLab3B_Mine from renumbering a lab whose tests have no parts.
+func (t *Tree) dropStrayParts() {
+	endsInPart := func(test Test) bool { return partSuffix.MatchString(test.Name) }
+	lacksPart := func(test Test) bool { return test.Part == "" }
+	if slices.ContainsFunc(t.Tests, lacksPart) && !slices.ContainsFunc(t.Tests, endsInPart) {
+		for i := range t.Tests {
+			t.Tests[i].Part = ""
+		}
+	}
+}
+
 // numberTests puts all tests into the lab if none of their names has a part. Raft's get the part of their topic.
 func (t *Tree) numberTests() {
 	if digitOf(t.Tests) != 0 {
@@ -146,12 +157,14 @@ type Selection struct {
 }
 
 // Select picks the tests of a part whose names also match run. Both may be
-// empty: run alone picks from all tests, nothing at all means every test.
+// empty: run alone picks from all tests, nothing at all means every part. A test outside the
+// parts needs run or the package's name, because students keep experiments there that fail or never end.
 func (t *Tree) Select(part, run string) (Selection, error) {
 	match, err := regexp.Compile(run)
 	if err != nil {
 		return Selection{}, fmt.Errorf("-run %q is not a valid regular expression: %v", run, err)
 	}
+	wantsOthers := run != "" || (t.Named(part) && part != AllKV)
 	if part == "" && run == "" {
 		part = "all"
 	}
@@ -164,7 +177,7 @@ func (t *Tree) Select(part, run string) (Selection, error) {
 	for _, test := range t.Tests {
 		switch {
 		case !match.MatchString(test.Name):
-		case t.inPart(test, part):
+		case t.inPart(test, part), part == "all" && wantsOthers && !t.isSelfTest(test):
 			sel.Names = append(sel.Names, test.Name)
 		case t.isOutsideParts(test):
 			sel.LeftOut = append(sel.LeftOut, test.Name)
@@ -178,7 +191,7 @@ func (t *Tree) Select(part, run string) (Selection, error) {
 		sel.Pattern = run
 	case run != "" || slices.ContainsFunc(t.Tests, func(test Test) bool { return len(test.Part) == 1 || !strings.HasSuffix(test.Name, test.Part) }): // names that do not tell the part
 		sel.Pattern = "^(" + strings.Join(sel.Names, "|") + ")$"
-	case part == "all" && slices.ContainsFunc(t.Tests, t.isOutsideParts):
+	case part == "all" && wantsOthers && slices.ContainsFunc(t.Tests, t.isOutsideParts):
 		sel.Pattern = "^(" + strings.Join(sel.Names, "|") + ")$"
 	case part == "all":
 		sel.Pattern = "^Test.*" + string(t.Digit) + "[A-Z]$"
@@ -193,7 +206,7 @@ func (t *Tree) inPart(test Test, part string) bool {
 	case "":
 		return true
 	case "all":
-		return !t.isSelfTest(test)
+		return test.Part != "" && test.Part[0] == t.Digit
 	}
 	return test.Part == part
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -121,7 +122,7 @@ func (t *Tree) recognise2025(h *harness, labrpc string, processes bool) error {
 		t.Year = 2026
 	}
 	t.RaftAPI = h.imports("raftapi")
-	if !h.uses("Make") {
+	if !h.uses("Make") && !slices.ContainsFunc(h.files, sourceFile.holdsRaft) {
 		return t.explainMissing(h, "has an incomplete harness: no file calls Make")
 	}
 	return cmp.Or(t.readMake(h), t.readLayout(labrpc, "1.22"), t.adopt(h))

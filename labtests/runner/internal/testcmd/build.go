@@ -46,7 +46,7 @@ func (s *session) begin(ctx context.Context, root string, tree *labtree.Tree) er
 	if s.failed && s.run == "" {
 		s.run = "." // also tests that belong to no part
 	}
-	if s.sel, err = s.overlay.Tree.Select(s.part, s.run); err != nil {
+	if s.sel, err = s.selectTests(s.overlay.Tree); err != nil {
 		for _, why := range s.overlay.Broken {
 			err = fmt.Errorf("%w; %s", err, why)
 		}

@@ -107,6 +107,7 @@ func (o *options) locate(root string, chosen bool) error {
 // packages returns the trees to test: the packages of the part, or else the first
 // kept package, or the package that contains the working directory.
 func (o *options) packages(tree *labtree.Tree) ([]*labtree.Tree, error) {
+	o.isPartImplied = o.part == ""
 	if o.part == "" && o.keep != "" {
 		o.part = o.kept()[0]
 	} else if o.part == "" && o.stands != "" {
@@ -122,4 +123,12 @@ func (o *options) packages(tree *labtree.Tree) ([]*labtree.Tree, error) {
 		return nil, fmt.Errorf("-json: part %s is in packages %s and %s, but the document describes one package: name the package", o.part, trees[0].Package, trees[1].Package)
 	}
 	return trees, nil
+}
+
+// selectTests returns the tests to run in a package. Only a package's name that the user has typed selects all of them.
+func (o *options) selectTests(tree *labtree.Tree) (labtree.Selection, error) {
+	if o.isPartImplied && o.run == "" {
+		return tree.Select("", "")
+	}
+	return tree.Select(o.part, o.run)
 }

@@ -46,6 +46,8 @@ type options struct {
 	cargoFeature string
 	scenarios    Scenarios // may be nil
 	raftFlags    []string  // the flags that labrun check needs to find the same Raft
+
+	isPartImplied bool // part is not from the command line, but from -keep or the working directory
 }
 
 // Limits of time, where the user has set none. A whole suite takes five minutes

@@ -154,7 +154,7 @@ func (s *session) compile(ctx context.Context) (*virtual.Program, error) {
 func (s *session) documentNoRuns(ctx context.Context, tree *labtree.Tree) error {
 	sel := s.sel
 	if sel.Names == nil {
-		sel, _ = tree.Select(s.part, s.run) // after an error the document lists no tests
+		sel, _ = s.selectTests(tree) // after an error the document lists no tests
 	}
 	job := &passes.Job{Tests: sel.Names, Count: s.count, Jobs: s.jobs, Real: s.real, Seeds: s.seeds}
 	return s.document(ctx, tree, passes.NotStarted(job), time.Now().UTC())
