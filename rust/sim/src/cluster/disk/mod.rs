@@ -193,7 +193,9 @@ impl Disk {
             return Found::Nothing;
         };
         entries.truncate(damage.share(entries.len()));
-        if entries.is_empty() {
+        // A mutant of the store may have lost earlier batches too, which the check of durability reports.
+        let leaves_gap = cfg!(feature = "mutants") && from > self.contents.last() + 1;
+        if entries.is_empty() || leaves_gap {
             return Found::Nothing;
         }
         self.write(Persist {
