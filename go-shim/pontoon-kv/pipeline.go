@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// A connection parses its input one buffer at a time. If more input has already arrived, it defers the
+// A connection parses its input one buffer at a time. If more input has already arrived, it may defer the
 // commands so far, so that the whole pipeline shares one log entry and one sync. It never waits for input
 // while it has deferred commands.
 
@@ -40,12 +40,22 @@ func (c *connection) deferGroup() bool {
 	if bytes < deferredMin || bytes > deferredMax || c.raw.hasOverdueInput() {
 		return false
 	}
-	if c.server.deferredBytes.Add(added) > min(deferredTotalMax, c.server.pace.estimate()) {
+	if c.deferred.commands == 0 && !c.server.mayDefer() {
+		return false
+	}
+	if c.server.deferredBytes.Add(added) > deferredTotalMax {
 		c.server.deferredBytes.Add(-added)
 		return false
 	}
 	c.deferred = deferral{commands: len(c.group), bytes: bytes}
 	return true
+}
+
+// mayDefer reports whether this server is the only member. A link can slow down at any time, and a long entry
+// then delays the heartbeats behind it, and times out although each of its commands has time enough.
+func (s *server) mayDefer() bool {
+	members, _ := s.node.Members()
+	return len(members) == 1
 }
 
 func (c *connection) releaseDeferred() {

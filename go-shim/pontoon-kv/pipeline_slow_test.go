@@ -32,7 +32,7 @@ func TestPipelinesDoNotTimeOutOnASlowLink(t *testing.T) {
 
 // The client sends everything before it reads, so the server must read ahead as soon as it knows the client.
 func TestPipelineMayBeginWithAuth(t *testing.T) {
-	simulate(t, 0, func(c simulated) {
+	simulateServers(t, 1, 0, func(c simulated) {
 		s := c.servers[c.Leader()]
 		receivePipeline(s, sets(10))
 		s.access.password = "secret"
@@ -57,18 +57,12 @@ func TestPipelineMayBeginWithAuth(t *testing.T) {
 
 func TestPipelineDoesNotRelyOnTheEarlierSpeedOfALink(t *testing.T) {
 	const count = 250
-	for name, meanwhile := range map[string]string{"idle": "", "short writes": pack("SET", "a", "1")} {
-		simulate(t, 0, func(c simulated) {
-			s := c.servers[c.Leader()]
-			receivePipeline(s, sets(count))
-			c.Network.SetLinks(rafttest.Link{Delay: 5 * time.Millisecond, BytesPerSecond: 256 << 10})
-			for range 20 {
-				receivePipeline(s, meanwhile)
-				time.Sleep(100 * time.Millisecond)
-			}
-			if got := receivePipeline(s, sets(count)); got != strings.Repeat("+OK\r\n", count) {
-				c.Errorf("%s: %.100q", name, strings.ReplaceAll(got, "+OK\r\n", ""))
-			}
-		})
-	}
+	simulate(t, 0, func(c simulated) {
+		s := c.servers[c.Leader()]
+		receivePipeline(s, sets(count))
+		c.Network.SetLinks(rafttest.Link{Delay: 5 * time.Millisecond, BytesPerSecond: 256 << 10})
+		if got := receivePipeline(s, sets(count)); got != strings.Repeat("+OK\r\n", count) {
+			c.Errorf("%.100q", strings.ReplaceAll(got, "+OK\r\n", ""))
+		}
+	})
 }

@@ -58,8 +58,6 @@ func dialOverTCP(t *testing.T, s *server, isSecure bool) *session {
 func TestPipelineIsExecutedAsFarAsItHasArrived(t *testing.T) {
 	t.Parallel()
 	s := newLoneServer(t, "")
-	s.pace.target = time.Hour // the machine may be busy
-	s.pace.set(deferredMax)
 	for _, isSecure := range []bool{false, true} {
 		const count = 14 // more than three buffers, and less than TCP's first window
 		client, pipeline := dialOverTCP(t, s, isSecure), sets(count)
@@ -97,10 +95,10 @@ func receivePipeline(s *server, input string) string {
 }
 
 func TestDeferredCommandsAreBoundedOverAllConnections(t *testing.T) {
-	simulate(t, 0, func(c simulated) {
+	simulateServers(t, 1, 0, func(c simulated) {
 		const clients, count = 12, 300
 		s, replies := c.servers[c.Leader()], make(chan string)
-		receivePipeline(s, sets(count)) // the server learns that the cluster is fast
+		c.Stores[1].SetDelay(10 * time.Millisecond)
 		for range clients {
 			go func() { replies <- receivePipeline(s, sets(count)) }()
 		}
@@ -180,7 +178,7 @@ func TestLargeCommandsWaitOutsideTheLog(t *testing.T) {
 
 func TestPipelineExceedsTheMemoryLimitByAtMostOneBuffer(t *testing.T) {
 	for _, limit := range []int64{testMemoryLimit, 3 * deferredTotalMax} {
-		simulate(t, 0, func(c simulated) {
+		simulateServers(t, 1, 0, func(c simulated) {
 			s, count := c.servers[c.Leader()], int(limit+deferredMax)/(4<<10)
 			s.maxMemory = limit
 			replies := receivePipeline(s, sets(count))

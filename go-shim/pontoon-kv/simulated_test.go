@@ -21,7 +21,11 @@ type simulated struct {
 
 // simulate runs a test in virtual time. If snapshots take any time, the log has a limit of about 100 KiB.
 func simulate(t *testing.T, snapshotTime time.Duration, test func(c simulated)) {
-	rafttest.Run(t, 3, func(nodes *rafttest.Cluster) {
+	simulateServers(t, 3, snapshotTime, test)
+}
+
+func simulateServers(t *testing.T, count int, snapshotTime time.Duration, test func(c simulated)) {
+	rafttest.Run(t, count, func(nodes *rafttest.Cluster) {
 		c := simulated{nodes, map[*raft.Node]*server{}}
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			config.SnapshotDir = c.TempDir()
