@@ -175,5 +175,10 @@ func higherTermSnapshotReply(c *rig.Cluster) {
 	c.Test("The snapshot of %v reaches %v, which is in term %d, and the reply arrives.", s, peer, peer.Term)
 	c.Link(s, peer, rig.Pass, rig.Pass)
 	c.AppliesIf(exchanged(c, s, peer, hasSnapshot), noSnapshot)
+	hasTerm := func(r *rig.Request) bool { return hasSnapshot(r) && r.MayBeAcknowledged() }
+	if !slices.ContainsFunc(c.Requests(s, peer), hasTerm) {
+		c.Step("That reply has no term, so the requests of %v reach %v too.", peer, s)
+		c.Link(peer, s, rig.Pass, rig.Pass)
+	}
 	expectStepDown(c, s, installSnapshot)
 }

@@ -30,3 +30,14 @@ func TestCorrectVariantsGetNoFindingOrAdvice(t *testing.T) {
 		})
 	}
 }
+
+// With some seeds, the leader sends no other request whose reply could have the higher term.
+func TestHigherTermMayArriveInAnAcknowledgement(t *testing.T) {
+	report, err := buggyRaft(t).check(t, "BUG=one-way-snapshots", "-run", "higher-term-snapshot-reply", "-count", "50")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !report.Passed || len(report.Advice) > 0 {
+		t.Error(printed(report))
+	}
+}
