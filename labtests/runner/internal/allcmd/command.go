@@ -98,8 +98,11 @@ func plan(subject *testcmd.Subject, common, testFlags []string) (steps []*step) 
 		}
 		steps = append(steps, s)
 	}
+	testArgs := func(name string, lab *labtree.Tree) []string {
+		return slices.Concat([]string{name}, testFlags, testcmd.PartsOnly(lab))
+	}
 	own := subject.Impl == "own" || subject.Tree.Attached
-	add("test raft", !own || subject.Tree.Written(), testcmd.Command, append([]string{"raft"}, testFlags...))
+	add("test raft", !own || subject.Tree.Written(), testcmd.Command, testArgs("raft", subject.Tree))
 	add("check", !own || subject.Tree.Written(), checkcmd.Command, nil)
 	var labs []*labtree.Tree
 	for _, name := range subject.Tree.Packages() {
@@ -110,7 +113,7 @@ func plan(subject *testcmd.Subject, common, testFlags []string) (steps []*step) 
 	slices.SortStableFunc(labs, func(a, b *labtree.Tree) int { return a.Order() - b.Order() })
 	for _, lab := range labs {
 		name := strings.TrimSuffix(filepath.Base(lab.Dir), "1")
-		add("test "+name, lab.Written(), testcmd.Command, append([]string{name}, testFlags...))
+		add("test "+name, lab.Written(), testcmd.Command, testArgs(name, lab))
 	}
 	return steps
 }

@@ -102,7 +102,7 @@ func (s *session) announce() {
 	}
 	s.announceIgnoredFiles()
 	if len(s.sel.LeftOut) > 0 {
-		fmt.Fprintf(os.Stderr, "labrun: these tests are in no part, and are left out: %s. labrun test -run NAME runs one.\n", strings.Join(s.sel.LeftOut, ", "))
+		printLeftOut(s.sel.LeftOut)
 	}
 	if s.tree.NoGoMod {
 		fmt.Fprintf(os.Stderr, "labrun: go.mod is missing: assuming module %s.\n", s.tree.Module)

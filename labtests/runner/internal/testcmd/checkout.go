@@ -124,11 +124,3 @@ func (o *options) packages(tree *labtree.Tree) ([]*labtree.Tree, error) {
 	}
 	return trees, nil
 }
-
-// selectTests returns the tests to run in a package. Only a package's name that the user has typed selects all of them.
-func (o *options) selectTests(tree *labtree.Tree) (labtree.Selection, error) {
-	if o.isPartImplied && o.run == "" {
-		return tree.Select("", "")
-	}
-	return tree.Select(o.part, o.run)
-}

@@ -39,4 +39,13 @@ func TestOnlyATypedPackageSelectsTestsWithoutAPart(t *testing.T) {
 			t.Errorf("%+v: got %+v, %v", o, sel, err)
 		}
 	}
+	kv, _ := tree.For("kvraft")
+	flags := PartsOnly(kv[0])
+	if len(flags) != 2 {
+		t.Fatalf("the flags for labrun all and labrun years are %q", flags)
+	}
+	got, err := kv[0].Select("kvraft", flags[1])
+	if want, _ := kv[0].Select("", ""); err != nil || !slices.Equal(got.Names, want.Names) {
+		t.Errorf("%q selects %q, want %q (%v)", flags, got.Names, want.Names, err)
+	}
 }

@@ -19,6 +19,7 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/testcmd"
 )
 
 // options is what labrun years was asked for.
@@ -164,6 +165,8 @@ func (o *options) arguments(row Row, file string) []string {
 	args := []string{"test", "-lab", row.Dir, "-root", o.root, "-impl", replace.Pontoon, "-part", row.Package.Name(), "-json", file}
 	if sel, err := row.Package.Select(o.part, ""); err == nil && o.part != "" { // a part may be in several packages
 		args = append(args, "-run", "^("+strings.Join(sel.Names, "|")+")$")
+	} else {
+		args = append(args, testcmd.PartsOnly(row.Package)...)
 	}
 	jobs := o.jobs
 	if jobs == 0 {
