@@ -127,7 +127,8 @@ func (r *replica) isReplaying() bool {
 // whole state to discard a few entries, so it waits, unless new entries lack room in the log or on the volume.
 func (r *replica) isLogDueForSnapshot() bool {
 	lacksRoom := r.requests.hasRejectedEntries || r.space.plan.IsTight
-	if r.space.awaitsSweep || (r.isReplaying() && !lacksRoom) {
+	mayBeEarly := r.space.awaitsSweep && r.state.LogBytes < r.snapshotBytes // a slow check must not fill the log
+	if mayBeEarly || (r.isReplaying() && !lacksRoom) {
 		return false
 	}
 	return r.state.LogBytes >= r.space.plan.SnapshotAt
