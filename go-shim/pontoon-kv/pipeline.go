@@ -12,8 +12,8 @@ import (
 const (
 	// deferredMin is the memory of a group below which more input is too unlikely to be worth a system call.
 	deferredMin = 1 << 10
-	// deferredMax limits the memory of one connection's deferred commands, and deferredTotalMax that of all.
-	deferredMax, deferredTotalMax = 1 << 20, 4 << 20
+	// deferredMax limits the memory of all connections' deferred commands. A slow disk must write them within the timeout.
+	deferredMax = 1 << 20
 	// These estimate the memory of a parsed command and its reply, beside the bytes of its arguments.
 	commandMemory, argumentMemory = 256, 40
 )
@@ -37,13 +37,13 @@ func memoryOf(commands [][][]byte) int64 {
 func (c *connection) deferGroup() bool {
 	added := memoryOf(c.group[c.deferred.commands:])
 	bytes := c.deferred.bytes + added
-	if bytes < deferredMin || bytes > deferredMax || c.raw.hasOverdueInput() {
+	if bytes < deferredMin || c.raw.hasOverdueInput() {
 		return false
 	}
 	if c.deferred.commands == 0 && !c.server.mayDefer() {
 		return false
 	}
-	if c.server.deferredBytes.Add(added) > deferredTotalMax {
+	if c.server.deferredBytes.Add(added) > deferredMax {
 		c.server.deferredBytes.Add(-added)
 		return false
 	}
@@ -88,7 +88,7 @@ func (s *server) hasRoomForDeferred() bool {
 		return true
 	}
 	isSizeCurrent := s.stampedTerm.Load() == s.node.State().Term // the entries of earlier leaders are applied
-	return isSizeCurrent && s.db.size.Load()+2*deferredTotalMax < s.maxMemory
+	return isSizeCurrent && s.db.size.Load()+2*deferredMax < s.maxMemory
 }
 
 // readArrived reads input if that needs no wait. The next ordinary read reports a closed connection.

@@ -103,7 +103,7 @@ func TestDeferredCommandsAreBoundedOverAllConnections(t *testing.T) {
 			go func() { replies <- receivePipeline(s, sets(count)) }()
 		}
 		synctest.Wait()
-		if held := s.deferredBytes.Load(); held < deferredTotalMax/2 || held > deferredTotalMax {
+		if held := s.deferredBytes.Load(); held < deferredMax/2 || held > deferredMax {
 			c.Errorf("%d bytes are deferred", held)
 		}
 		for range clients {
@@ -177,7 +177,7 @@ func TestLargeCommandsWaitOutsideTheLog(t *testing.T) {
 }
 
 func TestPipelineExceedsTheMemoryLimitByAtMostOneBuffer(t *testing.T) {
-	for _, limit := range []int64{testMemoryLimit, 3 * deferredTotalMax} {
+	for _, limit := range []int64{testMemoryLimit, 3 * deferredMax} {
 		simulateServers(t, 1, 0, func(c simulated) {
 			s, count := c.servers[c.Leader()], int(limit+deferredMax)/(4<<10)
 			s.maxMemory = limit
