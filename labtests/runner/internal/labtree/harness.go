@@ -56,9 +56,7 @@ func (t *Tree) findHarness(s solution) (*harness, error) {
 	}
 	candidates := filter(h.all, func(f sourceFile) bool { return !s.isIn(f) })
 	h.reached = reach(h.tests, candidates)
-	setsUp := func(f sourceFile) bool {
-		return f.createsNetwork() || f.holdsRaft() || t.declaresTestState(f) || (s.isStartedBy(f) && !s.hasMethodsIn(f))
-	}
+	setsUp := func(f sourceFile) bool { return t.setsUpServers(f, s) }
 	h.add(filter(h.reached, setsUp)...)
 	if !slices.ContainsFunc(h.files, s.isStartedBy) { // since 2026, only a server's program uses that file
 		h.add(filter(filter(candidates, sourceFile.isLibrary), setsUp)...)
@@ -75,6 +73,18 @@ func (t *Tree) findHarness(s solution) (*harness, error) {
 	}
 	h.grow()
 	return h, nil
+}
+
+// setsUpServers reports whether a file does the work of a harness: it connects, holds or starts the solution's servers.
+func (t *Tree) setsUpServers(f sourceFile, s solution) bool {
+	switch {
+	case f.createsNetwork(), f.holdsRaft(), t.declaresTestState(f):
+		return true
+	case s.hasMethodsIn(f):
+		return false // a part of the solution may call its constructor too
+	default:
+		return s.isStartedBy(f)
+	}
 }
 
 // explainMissing adds a syntax error to a message, because that can hide declarations.
