@@ -36,10 +36,6 @@ func (c *connection) execute(group [][][]byte) (replies []reply, err error) {
 	return replies, err
 }
 
-// hasOverdueInput reports whether the latest or the next input is overdue. Such input must not share a
-// group with later commands.
-func (d *duplex) hasOverdueInput() bool { return d.isOverdue || d.overdueBytes > 0 || d.isRestOverdue }
-
 // markOverdueAfter runs a command, which must not use the connection. If that takes the whole timeout,
 // the input that arrived within pipelineGap of its start is overdue. It reads up to limit bytes ahead.
 func (d *duplex) markOverdueAfter(limit int, command func()) {

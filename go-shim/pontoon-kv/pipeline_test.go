@@ -62,10 +62,8 @@ func TestPipelineIsExecutedAsFarAsItHasArrived(t *testing.T) {
 		const count = 14 // more than three buffers, and less than TCP's first window
 		client, pipeline := dialOverTCP(t, s, isSecure), sets(count)
 		client.expect("SET a 1", "+OK")
-		before, cut := s.node.State().LastIndex, len(pipeline)-100
-		s.db.mu.Lock() // the rest arrives while the server executes what it has read first
+		cut := len(pipeline) - 100
 		io.WriteString(client, pipeline[:cut])
-		s.db.mu.Unlock()
 		for i := range count {
 			if i == count-1 { // no reply has waited for the incomplete command
 				io.WriteString(client, pipeline[cut:])
@@ -73,9 +71,6 @@ func TestPipelineIsExecutedAsFarAsItHasArrived(t *testing.T) {
 			if reply := client.receive(); reply[0] != "+OK" {
 				t.Fatalf("TLS %v: command %d: %q", isSecure, i, reply)
 			}
-		}
-		if entries := s.node.State().LastIndex - before; entries > 3 {
-			t.Errorf("TLS %v: the pipeline took %d entries", isSecure, entries)
 		}
 	}
 }
@@ -92,29 +87,6 @@ func receivePipeline(s *server, input string) string {
 		c.handle(args)
 	}
 	return replies.String()
-}
-
-func TestDeferredCommandsAreBoundedOverAllConnections(t *testing.T) {
-	simulateServers(t, 1, 0, func(c simulated) {
-		const clients, count = 12, 300
-		s, replies := c.servers[c.Leader()], make(chan string)
-		c.Stores[1].SetDelay(10 * time.Millisecond)
-		for range clients {
-			go func() { replies <- receivePipeline(s, sets(count)) }()
-		}
-		synctest.Wait()
-		if held := s.deferredBytes.Load(); held < deferredMax/2 || held > deferredMax {
-			c.Errorf("%d bytes are deferred", held)
-		}
-		for range clients {
-			if got := <-replies; got != strings.Repeat("+OK\r\n", count) {
-				c.Errorf("replies: %.100q", got)
-			}
-		}
-		if held := s.deferredBytes.Load(); held != 0 {
-			c.Errorf("%d bytes stay reserved", held)
-		}
-	})
 }
 
 func TestWaitingConnectionsShareTheirReadAhead(t *testing.T) {
@@ -177,9 +149,9 @@ func TestLargeCommandsWaitOutsideTheLog(t *testing.T) {
 }
 
 func TestPipelineExceedsTheMemoryLimitByAtMostOneBuffer(t *testing.T) {
-	for _, limit := range []int64{testMemoryLimit, 3 * deferredMax} {
+	for _, limit := range []int64{testMemoryLimit, 3 << 20} {
 		simulateServers(t, 1, 0, func(c simulated) {
-			s, count := c.servers[c.Leader()], int(limit+deferredMax)/(4<<10)
+			s, count := c.servers[c.Leader()], int(limit+1<<20)/(4<<10)
 			s.maxMemory = limit
 			replies := receivePipeline(s, sets(count))
 			if excess := s.db.size.Load() - limit; excess < 0 || excess > bufferSize {

@@ -44,20 +44,35 @@ func startThrottled(c *rafttest.Cluster, storage throttledStorage, configure fun
 	return s
 }
 
+// The timeout applies to each part of a pipeline, and not to the whole.
 func TestPipelinesDoNotTimeOutOnASlowDisk(t *testing.T) {
-	const clients, count = 4, 250
-	rafttest.Run(t, 1, func(c *rafttest.Cluster) {
-		s := startThrottled(c, throttledStorage{perByte: time.Second / (256 << 10)}, func(*raft.Config) {})
-		replies := make(chan string)
-		for range clients {
-			go func() { replies <- receivePipeline(s, sets(count)) }()
-		}
-		for range clients {
-			if got := strings.Count(<-replies, "+OK"); got != count {
-				c.Errorf("%d of %d writes succeeded", got, count)
-			}
-		}
-	})
+	for _, load := range []struct {
+		name                    string
+		clients, bytesPerSecond int
+		pipeline                string
+	}{
+		{"one client", 1, 64 << 10, sets(250)},
+		{"few clients", 4, 256 << 10, sets(250)},
+		{"many clients", 128, 256 << 10, sets(40)},
+		{"large value at the end", 1, 256 << 10, sets(200) + pack("SET", "k", strings.Repeat("v", 2<<20))},
+	} {
+		t.Run(load.name, func(t *testing.T) {
+			rafttest.Run(t, 1, func(c *rafttest.Cluster) {
+				disk := throttledStorage{perByte: time.Second / time.Duration(load.bytesPerSecond)}
+				s, replies := startThrottled(c, disk, func(*raft.Config) {}), make(chan string)
+				for range load.clients {
+					go func() { replies <- receivePipeline(s, load.pipeline) }()
+				}
+				succeeded := 0
+				for range load.clients {
+					succeeded += strings.Count(<-replies, "+OK")
+				}
+				if sent := load.clients * strings.Count(load.pipeline, "SET"); succeeded != sent {
+					c.Errorf("%d of %d writes succeeded", succeeded, sent)
+				}
+			})
+		})
+	}
 }
 
 func TestSlowCheckOfTheDiskDelaysNoWrite(t *testing.T) {
