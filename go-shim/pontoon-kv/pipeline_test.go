@@ -180,7 +180,7 @@ func TestOnlyClientDoesNotWaitForItself(t *testing.T) {
 }
 
 func TestLengthAloneAllocatesLittle(t *testing.T) {
-	c := &connection{in: bufio.NewReader(strings.NewReader("short"))}
+	c := &connection{in: bufio.NewReader(strings.NewReader(strings.Repeat("v", bufferSize)))}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	_, err := c.argument(valueMax, true)

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strconv"
@@ -113,31 +112,33 @@ func (c *connection) length() (int, error) {
 	return int(n), nil
 }
 
-// readBytes reads n bytes. It first reads an eighth of a long string, so that a length alone cannot make
-// the server allocate much. The rest then goes from the socket to its final place.
-func (c *connection) readBytes(n int) (data []byte, err error) {
+// capacityFor returns how much to allocate for a string of which a part has arrived. A length alone cannot
+// make the server allocate much, and growing a long string copies only about a seventh of it.
+func capacityFor(length, arrived int) int {
 	const growth = 8
-	var start []byte
-	if n > max(lineMax, growth*c.in.Buffered()) {
-		if start, err = c.readBytes(n / growth); err != nil {
-			return nil, err
-		}
+	for length > growth*arrived {
+		length /= growth
 	}
-	data = make([]byte, n)
-	copy(data, start)
-	_, err = io.ReadFull(c.in, data[len(start):])
-	return data, err
+	return length
 }
 
-// argument reads or skips a bulk string.
-func (c *connection) argument(n int, keep bool) (arg []byte, err error) {
-	if keep {
-		arg, err = c.readBytes(n)
-	} else {
-		_, err = c.in.Discard(n)
-	}
-	if err != nil {
-		return nil, err
+// argument reads or skips a bulk string. An incomplete string stays in the buffer, and so counts toward
+// the next part of a pipeline. Taking it out would make room for a longer part, which times out sooner.
+func (c *connection) argument(n int, keep bool) ([]byte, error) {
+	arg := []byte{}
+	for arrived := 0; arrived < n; {
+		part, err := c.in.Peek(min(n-arrived, c.in.Size()))
+		if err != nil {
+			return nil, err
+		}
+		arrived += len(part)
+		if keep {
+			if arrived > cap(arg) {
+				arg = append(make([]byte, 0, capacityFor(n, arrived)), arg...)
+			}
+			arg = append(arg, part...)
+		}
+		c.in.Discard(len(part))
 	}
 	if end, err := c.in.Peek(2); err != nil {
 		return nil, err

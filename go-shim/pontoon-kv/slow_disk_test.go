@@ -54,6 +54,8 @@ func TestPipelinesDoNotTimeOutOnASlowDisk(t *testing.T) {
 		{"one client", 1, 64 << 10, sets(250)},
 		{"few clients", 4, 256 << 10, sets(250)},
 		{"many clients", 128, 256 << 10, sets(40)},
+		{"as many clients as the disk serves in time", 170, 256 << 10, sets(20)},
+		{"two values exceed a buffer", 200, 256 << 10, strings.Repeat(pack("SET", "k", strings.Repeat("v", 8<<10)), 8)},
 		{"large value at the end", 1, 256 << 10, sets(200) + pack("SET", "k", strings.Repeat("v", 2<<20))},
 	} {
 		t.Run(load.name, func(t *testing.T) {
