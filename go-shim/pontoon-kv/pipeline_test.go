@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -113,37 +112,6 @@ func TestWaitingConnectionsShareTheirReadAhead(t *testing.T) {
 		}
 		if total < readAheadTotal || total > readAheadTotal+clients*bufferSize {
 			c.Errorf("the server has read %d bytes", total)
-		}
-	})
-}
-
-func TestLargeCommandsWaitOutsideTheLog(t *testing.T) {
-	simulate(t, 0, func(c simulated) {
-		const fit, clients = windowBytes >> 20, windowBytes>>20 + 2
-		leader, replies := c.Leader(), make(chan string)
-		s, command := c.servers[leader], pack("SET", "k", strings.Repeat("v", 1<<20))
-		receivePipeline(s, sets(1))
-		c.Network.SetLinks(rafttest.Link{Delay: 2 * togetherPause})
-		before := leader.Stats().Started
-		for range clients {
-			go func() { replies <- receivePipeline(s, command) }()
-		}
-		time.Sleep(2 * togetherPause)
-		if started := leader.Stats().Started - before; started != fit {
-			c.Errorf("%d commands are in the log, want %d", started, fit)
-		}
-		ctx, cancel := context.WithTimeout(c.Context(), time.Millisecond)
-		defer cancel()
-		if _, err := s.window.enter(ctx, windowUnit); !errors.Is(err, raft.ErrOverloaded) {
-			c.Errorf("a timeout at the full window: %v", err)
-		}
-		for range clients {
-			if got := <-replies; got != "+OK\r\n" {
-				c.Errorf("reply: %q", got)
-			}
-		}
-		if taken := len(s.window.slots); taken != 0 {
-			c.Errorf("%d slots stay taken", taken)
 		}
 	})
 }

@@ -9,15 +9,18 @@ import (
 	"pontoon.dev/go-shim/raft/rafttest"
 )
 
-// throttledStorage takes simulated time for each byte, and for each check of its files.
+// throttledStorage takes simulated time for each byte, for each sync of entries, and for each check of its files.
 type throttledStorage struct {
 	raft.Storage
-	perByte, perCheck time.Duration
+	perByte, perSync, perCheck time.Duration
 }
 
 func (s throttledStorage) Save(change *raft.Change) error {
 	for _, entry := range change.Entries {
 		time.Sleep(time.Duration(len(entry.Data)) * s.perByte)
+	}
+	if len(change.Entries) > 0 {
+		time.Sleep(s.perSync)
 	}
 	return s.Storage.Save(change)
 }
@@ -75,6 +78,24 @@ func TestPipelinesDoNotTimeOutOnASlowDisk(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLargeCommandsShareASlowSync(t *testing.T) {
+	rafttest.Run(t, 1, func(c *rafttest.Cluster) {
+		const clients = 60
+		s := startThrottled(c, throttledStorage{perSync: timeout / 4}, func(*raft.Config) {})
+		command, replies := pack("SET", "k", strings.Repeat("v", 1<<20)), make(chan string)
+		for range clients {
+			go func() { replies <- receivePipeline(s, command) }()
+		}
+		succeeded := 0
+		for range clients {
+			succeeded += strings.Count(<-replies, "+OK")
+		}
+		if succeeded != clients {
+			c.Errorf("%d of %d writes succeeded", succeeded, clients)
+		}
+	})
 }
 
 func TestSlowCheckOfTheDiskDelaysNoWrite(t *testing.T) {
