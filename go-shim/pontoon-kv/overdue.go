@@ -15,15 +15,6 @@ const readAheadDelay = pipelineGap / 2
 // readAheadBytes limits that input, so that a client that keeps sending is still slowed down.
 const readAheadBytes = 1 << 20
 
-// readAheadTotal is shared by all connections, because under overload all of them wait.
-const readAheadTotal = 16 << 20
-
-// readAheadLimit returns the share of one connection, which is at least a buffer.
-func (s *server) readAheadLimit() int {
-	share := readAheadTotal / max(1, int(s.connections.Load()))
-	return min(max(share, bufferSize), readAheadBytes)
-}
-
 // execute is server.execute for this connection's next commands.
 func (c *connection) execute(group [][][]byte) (replies []reply, err error) {
 	if c.raw.isOverdue {
@@ -32,18 +23,18 @@ func (c *connection) execute(group [][][]byte) (replies []reply, err error) {
 		}
 		c.raw.isRestOverdue = false
 	}
-	c.raw.markOverdueAfter(c.server.readAheadLimit(), func() { replies, err = c.server.execute(group) })
+	c.raw.markOverdueAfter(func() { replies, err = c.server.execute(group) })
 	return replies, err
 }
 
 // markOverdueAfter runs a command, which must not use the connection. If that takes the whole timeout,
-// the input that arrived within pipelineGap of its start is overdue. It reads up to limit bytes ahead.
-func (d *duplex) markOverdueAfter(limit int, command func()) {
+// the input that arrived within pipelineGap of its start is overdue.
+func (d *duplex) markOverdueAfter(command func()) {
 	began, done := time.Now(), make(chan struct{})
 	var earlyBytes int
 	reader := time.AfterFunc(readAheadDelay, func() {
 		defer close(done)
-		earlyBytes = d.readAhead(limit, began.Add(pipelineGap))
+		earlyBytes = d.readAhead(began.Add(pipelineGap))
 	})
 	command()
 	if reader.Stop() {
@@ -55,16 +46,16 @@ func (d *duplex) markOverdueAfter(limit int, command func()) {
 	if time.Since(began) >= timeout {
 		d.isOverdue = true
 		d.overdueBytes = earlyBytes
-		d.isRestOverdue = d.overdueBytes >= limit
+		d.isRestOverdue = d.overdueBytes >= readAheadBytes
 	}
 }
 
 // readAhead adds input to the backlog, and returns how much of the backlog arrived before end.
-func (d *duplex) readAhead(limit int, end time.Time) (earlyBytes int) {
+func (d *duplex) readAhead(end time.Time) (earlyBytes int) {
 	buffer := make([]byte, bufferSize)
-	for d.backlog.Len() < limit {
+	for d.backlog.Len() < readAheadBytes {
 		earlyBytes = d.backlog.Len()
-		n, err := d.Conn.Read(buffer[:min(len(buffer), limit-d.backlog.Len())])
+		n, err := d.Conn.Read(buffer)
 		d.backlog.Write(buffer[:n])
 		if err != nil || time.Now().After(end) { // a later Read finds a closed connection
 			return earlyBytes

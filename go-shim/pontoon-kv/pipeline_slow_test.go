@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pontoon.dev/go-shim/raft/rafttest"
@@ -63,6 +64,32 @@ func TestPipelineDoesNotRelyOnTheEarlierSpeedOfALink(t *testing.T) {
 		c.Network.SetLinks(rafttest.Link{Delay: 5 * time.Millisecond, BytesPerSecond: 256 << 10})
 		if got := receivePipeline(s, sets(count)); got != strings.Repeat("+OK\r\n", count) {
 			c.Errorf("%.100q", strings.ReplaceAll(got, "+OK\r\n", ""))
+		}
+	})
+}
+
+func TestLaterCommandHasItsOwnTimeoutBesideIdleConnections(t *testing.T) {
+	simulate(t, 0, func(c simulated) {
+		const idle, count = 100, 200
+		follower := c.Leader().State().ID%3 + 1
+		for range idle {
+			c.socket(c.Nodes[follower])
+		}
+		c.Network.Isolate(follower, true)
+		time.AfterFunc(timeout+time.Second/2, func() { c.Network.Isolate(follower, false) })
+		socket, later := c.socket(c.Nodes[follower]), time.After(timeout-time.Second)
+		synctest.Wait()
+		go func() {
+			io.WriteString(socket, strings.Repeat(pack("EXISTS", strings.Repeat("k", 1000)), count))
+			<-later
+			io.WriteString(socket, pack("EXISTS", "later"))
+		}()
+		replies := bufio.NewScanner(socket)
+		for range count + 1 {
+			replies.Scan()
+		}
+		if got := replies.Text(); got != ":0" {
+			c.Errorf("the later command got %q", got)
 		}
 	})
 }

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/raft"
-	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 // sets returns a pipeline that writes count keys with values of 4 KiB.
@@ -86,34 +85,6 @@ func receivePipeline(s *server, input string) string {
 		c.handle(args)
 	}
 	return replies.String()
-}
-
-func TestWaitingConnectionsShareTheirReadAhead(t *testing.T) {
-	simulate(t, 0, func(c simulated) {
-		const clients = 64
-		leader, pipeline, taken := c.Leader(), []byte(sets(300)), make(chan int)
-		c.Network.SetLinks(rafttest.Link{Delay: time.Minute})
-		var sockets []net.Conn
-		for range clients {
-			sockets = append(sockets, c.socket(leader))
-		}
-		synctest.Wait()
-		for _, socket := range sockets {
-			go func() {
-				socket.SetWriteDeadline(time.Now().Add(readAheadDelay + time.Millisecond))
-				n, _ := socket.Write(pipeline)
-				socket.Close()
-				taken <- n
-			}()
-		}
-		total := 0
-		for range clients {
-			total += <-taken
-		}
-		if total < readAheadTotal || total > readAheadTotal+clients*bufferSize {
-			c.Errorf("the server has read %d bytes", total)
-		}
-	})
 }
 
 func TestPipelineExceedsTheMemoryLimitByAtMostOneBuffer(t *testing.T) {
