@@ -56,7 +56,7 @@ func TestPipelineMayBeginWithAuth(t *testing.T) {
 	})
 }
 
-func TestPipelineDoesNotRelyOnTheEarlierSpeedOfALink(t *testing.T) {
+func TestPipelineDoesNotTimeOutAfterALinkSlowsDown(t *testing.T) {
 	const count = 250
 	simulate(t, 0, func(c simulated) {
 		s := c.servers[c.Leader()]

@@ -57,7 +57,7 @@ func TestPipelineIsExecutedAsFarAsItHasArrived(t *testing.T) {
 	t.Parallel()
 	s := newLoneServer(t, "")
 	for _, isSecure := range []bool{false, true} {
-		const count = 14 // more than three buffers, and less than TCP's first window
+		const count = 14 // more than three buffers
 		client, pipeline := dialOverTCP(t, s, isSecure), sets(count)
 		client.expect("SET a 1", "+OK")
 		cut := len(pipeline) - 100
