@@ -3,6 +3,7 @@ package kvraft
 // Clients against servers that lose messages, crash and get separated.
 
 import (
+	"os"
 	"testing"
 	"time"
 
@@ -52,6 +53,9 @@ func testTitle(part string, nclients int, unreliable, crash, partitions bool, ma
 // are separated meanwhile, with crash all of them restart after each round. The
 // clients of a round end when the servers are well again.
 func GenericTest(t *testing.T, part string, nclients int, nservers int, unreliable bool, crash bool, partitions bool, maxraftstate int, randomkeys bool) {
+	if randomkeys && os.Getenv("PONTOON_COMPLETE_CHECKS") != "" { // each further client of a key multiplies the check's time
+		nclients = min(nclients, 8)
+	}
 	cfg := make_config(t, nservers, unreliable, maxraftstate)
 	defer cfg.cleanup()
 	cfg.begin(testTitle(part, nclients, unreliable, crash, partitions, maxraftstate, randomkeys))

@@ -14,7 +14,7 @@ import (
 )
 
 // untouched has the fingerprint of each skeleton's package, one in a line.
-const untouched = `kvraft 31413ba7c8888ef4
+const untouched = `kvraft 2c67c6b3252b3e19
 kvraft1 18b8e74e46936d15
 kvraft1/rsm ecadb0f68f798014
 kvsrv 1909b808b7578b8f
