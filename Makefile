@@ -39,7 +39,7 @@ help: ## list the common targets
 	@printf 'make help-all lists every target and variable.\n\n'
 	@echo "Pontoon's own tests:"
 	@$(call LIST,test-quick test)
-	@printf '  %-13s %s\n' .ci/run 'a script, before a merge: also linters, the library with -race, compatibility, installation and every year'
+	@printf '  %-13s %s\n' .ci/run 'a script, before a merge: also linters, the library with -race, compatibility, and every year'
 	@$(call LIST,test-release)
 
 help-all: ## list every target

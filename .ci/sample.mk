@@ -1,18 +1,21 @@
 # make test sets SAMPLE, unless FULL=1, and then leaves out the tests that take the most CPU time.
-# .ci/run and the single steps, such as make test-shim, run them all. The sample of the labs is in test-lab.
+# .ci/run and the single steps, such as make test-shim, run them all. gates.mk and test-lab leave out whole suites.
 ifneq ($(SAMPLE),)
-SLOW_RUST = every_storage_fault_occurs_and_is_survived members_come_and_go_in_every_order_of_events \
-  a_seed_gives_the_same_trace_every_time every_c_standard
+RUST_SAMPLE = --lib --test paper --test golden --test rules --test store --test c_programs --test header --test layout
+SLOW_RUST = every_c_standard valgrind_finds_no_leak_and_no_wild_access the_sanitizers_find_nothing
+# Optimizing the simulator would take longer than this short run.
+SIMULATOR_SAMPLE = --config profile.test.package.pontoon-sim.opt-level=0 --test cli
 SLOW_SHIM = StateLargerThanMemory BurstIsSentOnceAndFillsTheLink ForwardingToDurableFSMsIsLinearizable \
-  HealthyLeaderIsNeverDeposed RecoverAcceptsWhatOpenAccepts ClusterFindsTheEmptyServersOnItsList
+  HealthyLeaderIsNeverDeposed RecoverAcceptsWhatOpenAccepts ClusterFindsTheEmptyServersOnItsList \
+  FollowerCatchesUpUnderWritesOnATightVolume ReplayUnderWritesDoesNotFillTheVolume WordsSurviveAnHourOfFaults \
+  LivesLeaveNothing IsolatedReplicasStopNoWrite MemoryKeepsALongLog MemoryDoesNotGrowWithTheLog \
+  DownAfterDeposesNoHealthyLeader EndlessInitializationIsReported MeasureListsWhatTheTestsMiss
 SLOW_KV = NoSubsetOfADirectoryIsTakenForEmptyOrComplete ClientsAreForgotten SnapshotsStandStill
 SLOW_LABRUN = DocumentsAndMessagesUseTheSameTerms DocumentsOfTheAPIUseStandardTerms DocumentsNameOnlyExistingIdentifiers \
-  DocumentsUseStandardTermsAndShortLines VerifyEachYear
-SLOW_HARNESS = Benchmark
-SEARCHES = . ./finite ./peers -run NoViolation -seeds 5
-else
-# make test-compat runs the table of slow servers.
-SEARCHES = $$($(GO) -C go-shim/operatorsearch list ./... | grep -v '/slow$$')
+  DocumentsUseStandardTermsAndShortLines VerifyEachYear EveryMixtureOfFiles FilesOfOursHaveNamesOfTheirOwn \
+  PlanOfTheKeyValueLab WorkspaceKeepsGodebug MakeParameters ArchiveHasOnlyItsPlatformsLibraries TraceEachYear \
+  EachDriftKeepsEveryInstrument
+SLOW_HARNESS = Benchmark OnlyAFullRunOfAnUntouchedSkeletonStops
 endif
 
 # $(call skip,NAMES) is the flag that leaves out these Go tests.

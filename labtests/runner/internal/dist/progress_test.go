@@ -7,27 +7,56 @@ import (
 	"testing"
 )
 
-func TestMakeTestListsRunningCommandsAndKeepsTheirClosingLines(t *testing.T) {
+func TestMakeTestNamesTheSuitesThatRun(t *testing.T) {
 	results := t.TempDir()
-	failures, output := filepath.Join(results, "test-shim.failed"), filepath.Join(results, "output")
-	// The step ends only after it has been listed.
-	const step = `until grep -q 'test-shim: bash' "$OUTPUT"; do sleep 0.1; done
-printf '?   \ta\t[no test files]\nok  \tb\t0.1s\n'; echo 'error: 1 target failed' >&2; exit 1`
-	env := []string{"FAILED_COMMANDS=" + failures, "OUTPUT=" + output, "STEP=" + step}
-	script := `.ci/progress 1 "$0" .ci/try nice -n 3 bash -c 'eval "$STEP"' >>"$OUTPUT"`
+	output := filepath.Join(results, "output")
+	// The suite ends only after it has been listed.
+	const suite = `until grep -q 'running: a suite' "$OUTPUT"; do sleep 0.1; done`
+	env := []string{"TEST_RESULTS=" + results, "OUTPUT=" + output, "SUITE=" + suite}
+	script := `.ci/progress 1 "$0" .ci/try 'a suite' bash -c 'eval "$SUITE"' >>"$OUTPUT"`
 	if out, err := inRepository(env, "bash", "-c", script, results); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	printed, _ := os.ReadFile(output)
-	text := string(printed)
-	if !strings.Contains(text, " s:\n  test-shim: bash -c") || !strings.Contains(text, "ok  \tb\t0.1s\nerror: 1 target failed\n") ||
-		strings.Contains(text, "no test files") {
-		t.Errorf("the output is:\n%s", text)
-	}
-	if left, _ := filepath.Glob(failures + "*"); len(left) != 1 || left[0] != failures {
-		t.Errorf("the files for the summary are %v", left)
+	if left, _ := filepath.Glob(filepath.Join(results, "*.running")); len(left) > 0 {
+		t.Errorf("%v still count as running", left)
 	}
 	if out, err := inRepository(nil, ".ci/progress", "1", results, "false"); err == nil {
 		t.Errorf("a failed make counts as passed: %s", out)
+	}
+}
+
+const goTests = "=== RUN   TestA\n    a_test.go:1: chatter\n=== RUN   TestA/sub\n--- PASS: TestA (0.00s)\n    --- PASS: TestA/sub (0.00s)\n"
+
+func TestMakeTestCountsTestsAndShowsOnlyFailures(t *testing.T) {
+	const goFlags = "-C dir test -vet=off -race -skip Slow ./... -seeds 5"
+	for name, c := range map[string]struct{ flags, output, status, want string }{
+		"passed": {goFlags, goTests + "PASS\nok  \tm/a\t0.1s\n", "0", "ok suite 1 test"},
+		"go": {goFlags, goTests + "=== RUN   TestB\n    b_test.go:2: wrong\n--- FAIL: TestB (0.00s)\nFAIL\nFAIL\tm/b\t0.1s\n", "1",
+			"b_test.go:2: wrong|FAILED suite: TestB repeat:|-C dir test m/b -run '^TestB$' -race -seeds 5"},
+		"go crashes": {goFlags, goTests + "=== RUN   TestP\n=== PAUSE TestP\n=== RUN   TestC\npanic: boom\nFAIL\tm/c\t0.1s\n", "1",
+			"panic: boom|FAILED suite: TestC repeat:"},
+		"go does not build": {goFlags, "a.go:1: undefined: x\nFAIL\tm/a [build failed]\n", "1", "undefined: x|it did not build"},
+		"cargo": {"--workspace", "chatter\ntest result: ok. 4 passed; 0 failed\n---- a::b stdout ----\nwrong\n" +
+			"test result: FAILED. 1 passed; 1 failed\nerror: test failed, to rerun pass `-p core --test paper`\n", "101",
+			"wrong|FAILED suite: a::b repeat: cargo test -p core --test paper a::b|(5 other tests passed)"},
+		"labrun": {"test", "chatter\n--- PASS: TestA (1s)\nwrong\n--- FAIL: TestB (1s)\n    labrun: repeat it with: labrun test -seed 7\n", "1",
+			"wrong|FAILED suite: TestB repeat: labrun test -seed 7"},
+	} {
+		results := t.TempDir()
+		env := []string{"TEST_RESULTS=" + results, "TEST_VERBOSE=", "OUTPUT=" + c.output, "STATUS=" + c.status}
+		script := `.ci/try suite bash -c 'printf %s "$OUTPUT"; exit $STATUS' ` + c.flags + ` && .ci/summary 0 1 "$0"`
+		out, err := inRepository(env, "bash", "-c", script, results)
+		if hasPassed := err == nil; hasPassed != (c.status == "0") {
+			t.Errorf("%s: make test ends with %v", name, err)
+		}
+		printed := strings.Join(strings.Fields(out), " ")
+		for want := range strings.SplitSeq(c.want, "|") {
+			if !strings.Contains(printed, want) || strings.Contains(printed, "chatter") {
+				t.Errorf("%s: want %q and nothing of the passed tests, in:\n%s", name, want, out)
+			}
+		}
+		if log, _ := os.ReadFile(filepath.Join(results, "log")); !strings.Contains(string(log), c.output) {
+			t.Errorf("%s: the log has only %q", name, log)
+		}
 	}
 }
