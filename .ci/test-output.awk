@@ -5,55 +5,65 @@
 #   .failure  the lines that belong to failures
 #   .names    a line for each failed test: its name, a tab, and its package, cargo's flags or labrun's command
 
-function show_failure(text) { printf "%s", text; printf "%s", text >(file ".failure") }
+function show_failure(text) { print text; print text >(file ".failure") }
 function note_failed(name) { failed[++failures] = name }
 function locate_failed(place) { while (located < failures) print failed[++located] "\t" place >(file ".names") }
+function top_level(name) { sub(/\/.*/, "", name); return name }
 
-# A package ends with tests in progress if it has crashed or timed out.
-function end_go_package(package,    name) {
-  for (name in held) {
-    show_failure(held[name])
-    if (!(name in paused)) note_failed(name)
+# A test's output is held until its verdict is known. Go prints that of a subtest after that of its parent.
+function hold() { held[++lines] = $0; owner[lines] = current }
+
+# release prints the held lines of the tests that have not passed.
+function release(is_failure,    line) {
+  for (line = 1; line <= lines; line++) {
+    if (owner[line] in is_fine || top_level(owner[line]) in is_fine) continue
+    if (is_failure) show_failure(held[line]); else print held[line]
   }
-  split("", held); split("", paused)
+  lines = 0
   current = ""
+  split("", is_fine); split("", running)
+}
+
+# A package ends with tests still running if it has crashed or timed out.
+function fail_go_package(package,    name) {
+  for (name in running) note_failed(name)
+  release(1)
   locate_failed(package)
 }
 
-function read_go(    parts) {
+function read_go() {
   if (/^=== (RUN|CONT|NAME|PAUSE) /) {
-    split($3, parts, "/")
-    current = parts[1]
-    if (current != "") held[current] = held[current]
-    if ($2 == "PAUSE" && $3 == current) paused[current] = 1
-    else if ($2 == "CONT") delete paused[current]
-  } else if (/^--- (PASS|SKIP|FAIL): /) {
-    if ($2 == "PASS:") passed++
-    if ($2 == "FAIL:") { note_failed($3); show_failure($0 "\n" held[$3]) }
-    delete held[$3]
+    current = $3
+    if ($2 == "PAUSE") delete running[current]
+    else if (current != "" && current == top_level(current)) running[current] = 1
+  } else if (/^ *--- (PASS|SKIP|FAIL): /) {
+    if (/^--- PASS/) passed++
+    if (/^--- FAIL/) note_failed($3)
+    delete running[$3]
     current = ""
+    if ($2 == "FAIL:") hold(); else is_fine[$3] = 1
   } else if (/^FAIL\t/) {
-    end_go_package($2)
-    show_failure($0 "\n")
+    hold()
+    owner[lines] = ""
+    fail_go_package($2)
   } else if (/^ok  \t/) {
-    split("", held); split("", paused)
-    current = ""
+    release(0)
     print
-  } else if (/^ +--- (PASS|SKIP): / || /^PASS$/ || /^\?.*\[no test files\]$/) {
-    return
-  } else if (current != "") {
-    held[current] = held[current] $0 "\n"
-  } else {
-    show_failure($0 "\n")
+  } else if (!/^PASS$/ && !/^\?.*\[no test files\]$/) {
+    hold()
   }
 }
 
 function read_cargo(    text) {
-  if (/^---- .* stdout ----$/) { is_failure = 1; note_failed(substr($0, 6, length($0) - 17)) }
+  if (/^---- .* stdout ----$/) { in_failure = 1; note_failed(substr($0, 6, length($0) - 17)) }
   if (/^test result: /) passed += $4
-  if (is_failure) show_failure($0 "\n"); else print
-  if (/^test result: /) is_failure = 0
-  if (/^error: .*to rerun pass `/) { split($0, text, "`"); locate_failed(text[2]) }
+  if (/^error: .*to rerun pass `/) {
+    split($0, text, "`")
+    if (located == failures) note_failed("a crash in " text[2])
+    locate_failed(text[2])
+  }
+  if (in_failure || /^error: |^Caused by:|^  process didn.t exit/) show_failure($0); else print
+  if (/^test result: /) in_failure = 0
 }
 
 # A test's output comes before its verdict, and labrun's report of a failure after it.
@@ -61,14 +71,13 @@ function read_labrun() {
   if (/^=== (RUN|CONT|NAME|PAUSE) /) return
   if (/^--- (PASS|SKIP): /) {
     if ($2 == "PASS:") passed++
-    printf "%s", pending
-    pending = ""
-    is_failure = 0
+    release(0)
+    in_failure = 0
     return
   }
-  if (/^--- FAIL: /) { is_failure = 1; note_failed($3) }
-  pending = pending $0 "\n"
-  if (is_failure) { show_failure(pending); pending = "" }
+  if (/^--- FAIL: /) { in_failure = 1; note_failed($3) }
+  hold()
+  if (in_failure) release(1)
   if (match($0, /repeat it with: /)) locate_failed(substr($0, RSTART + RLENGTH))
 }
 
@@ -77,8 +86,7 @@ tool == "cargo" { read_cargo() }
 tool == "labrun" { read_labrun() }
 
 END {
-  if (tool == "go") end_go_package("")
+  if (tool == "go") fail_go_package(""); else release(0)
   locate_failed("")
-  printf "%s", pending
   print passed + 0 >(file ".passed")
 }

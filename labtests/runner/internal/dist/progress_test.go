@@ -35,6 +35,10 @@ func TestMakeTestCountsTestsAndShowsOnlyFailures(t *testing.T) {
 			"b_test.go:2: wrong|FAILED suite: TestB repeat:|-C dir test m/b -run '^TestB$' -race -seeds 5"},
 		"go crashes": {goFlags, goTests + "=== RUN   TestP\n=== PAUSE TestP\n=== RUN   TestC\npanic: boom\nFAIL\tm/c\t0.1s\n", "1",
 			"panic: boom|FAILED suite: TestC repeat:"},
+		"go logs much": {goFlags, "=== RUN   TestB\n=== RUN   TestB/fine\nchatter\n=== RUN   TestB/bad\n" + strings.Repeat("log\n", 200) +
+			"wrong\n--- FAIL: TestB (0s)\n    --- PASS: TestB/fine (0s)\n    --- FAIL: TestB/bad (0s)\nFAIL\tm/b\t0.1s\n", "1", "wrong|TestB/bad"},
+		"cargo crashes": {"--workspace", "error: test failed, to rerun pass `-p ffi --lib`\n\nCaused by:\n  process didn't exit: SIGABRT\n" +
+			strings.Repeat("chatter\n", 100), "101", "SIGABRT|repeat: cargo test -p ffi --lib"},
 		"go does not build": {goFlags, "a.go:1: undefined: x\nFAIL\tm/a [build failed]\n", "1", "undefined: x|it did not build"},
 		"cargo": {"--workspace", "chatter\ntest result: ok. 4 passed; 0 failed\n---- a::b stdout ----\nwrong\n" +
 			"test result: FAILED. 1 passed; 1 failed\nerror: test failed, to rerun pass `-p core --test paper`\n", "101",
@@ -43,7 +47,7 @@ func TestMakeTestCountsTestsAndShowsOnlyFailures(t *testing.T) {
 			"wrong|FAILED suite: TestB repeat: labrun test -seed 7"},
 	} {
 		results := t.TempDir()
-		env := []string{"TEST_RESULTS=" + results, "TEST_VERBOSE=", "OUTPUT=" + c.output, "STATUS=" + c.status}
+		env := []string{"TEST_RESULTS=" + results, "TEST_VERBOSE=", "PONTOON_COMPLETE_CHECKS=", "OUTPUT=" + c.output, "STATUS=" + c.status}
 		script := `.ci/try suite bash -c 'printf %s "$OUTPUT"; exit $STATUS' ` + c.flags + ` && .ci/summary 0 1 "$0"`
 		out, err := inRepository(env, "bash", "-c", script, results)
 		if hasPassed := err == nil; hasPassed != (c.status == "0") {
