@@ -14,7 +14,12 @@ fn text(bytes: &[u8]) -> String {
 #[test]
 fn good_seeds_end_well_and_say_so() {
     let output = sim(&["--seeds", "0..3", "--jobs", "2"]);
-    assert!(output.status.success());
+    assert!(
+        output.status.success(),
+        "{}{}",
+        text(&output.stdout),
+        text(&output.stderr)
+    );
     let said = text(&output.stdout);
     for word in [
         "3 seeds",

@@ -39,6 +39,8 @@ func TestMakeTestCountsTestsAndShowsOnlyFailures(t *testing.T) {
 			"wrong\n--- FAIL: TestB (0s)\n    --- PASS: TestB/fine (0s)\n    --- FAIL: TestB/bad (0s)\nFAIL\tm/b\t0.1s\n", "1", "wrong|TestB/bad"},
 		"cargo crashes": {"--workspace", "error: test failed, to rerun pass `-p ffi --lib`\n\nCaused by:\n  process didn't exit: SIGABRT\n" +
 			strings.Repeat("chatter\n", 100), "101", "SIGABRT|repeat: cargo test -p ffi --lib"},
+		"two packages": {goFlags, "--- FAIL: TestA (0s)\n--- FAIL: TestB (0s)\nFAIL\tm/a\t0s\n--- FAIL: TestC (0s)\nFAIL\tm/c\t0s\n", "1",
+			"FAILED suite: TestA and 1 more repeat:|FAILED suite: TestC repeat:"},
 		"go does not build": {goFlags, "a.go:1: undefined: x\nFAIL\tm/a [build failed]\n", "1", "undefined: x|it did not build"},
 		"cargo": {"--workspace", "chatter\ntest result: ok. 4 passed; 0 failed\n---- a::b stdout ----\nwrong\n" +
 			"test result: FAILED. 1 passed; 1 failed\nerror: test failed, to rerun pass `-p core --test paper`\n", "101",
