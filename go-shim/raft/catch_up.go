@@ -55,7 +55,9 @@ func (r *replica) followUp() {
 		r.forgetOffersAfterFailover()
 		r.checkTakeover()
 	} else {
-		r.noteFollowed()
+		if r.state.HasLeader {
+			r.offers.noteFollowed(r.events.leader, r.timer.elapsed)
+		}
 		r.startCheckRead()
 	}
 }

@@ -3,21 +3,22 @@ package raft
 import (
 	"testing"
 
+	"pontoon.dev/go-shim/internal/forward"
 	"pontoon.dev/go-shim/internal/truthtable"
 )
 
 // tableVoters are the reports that the tables name. A voter with a minus has not applied the index, which is 9.
 var tableVoters = map[string]voterReport{
-	"idle":     {readiness: voterIdle, applied: 9},
-	"idle-":    {readiness: voterIdle, applied: 8},
-	"busy":     {readiness: voterBusy, applied: 9},
-	"busy-":    {readiness: voterBusy, applied: 8},
-	"blocked":  {readiness: voterBlocked, applied: 9},
+	"idle":     decodeReport(0, forward.Message{Applied: 9}),
+	"idle-":    decodeReport(0, forward.Message{Applied: 8}),
+	"busy":     decodeReport(0, forward.Message{Applied: 9, Text: busyObstacle}),
+	"busy-":    decodeReport(0, forward.Message{Applied: 8, Text: busyObstacle}),
+	"blocked":  decodeReport(0, forward.Message{Applied: 9, Text: logObstacle}),
+	"declines": decodeReport(0, forward.Message{Applied: 9, DeclinesOffer: true}),
+	"avoids":   decodeReport(0, forward.Message{Applied: 9, DeclinesOffer: true, Text: busyObstacle}),
+	"avoids-":  decodeReport(0, forward.Message{Applied: 8, DeclinesOffer: true, Text: busyObstacle}),
 	"pending":  {readiness: voterPending},
 	"silent":   {readiness: voterSilent},
-	"declines": {readiness: voterIdle, applied: 9, declinesOffer: true},
-	"avoids":   {readiness: voterBusy, applied: 9, declinesOffer: true},
-	"avoids-":  {readiness: voterBusy, applied: 8, declinesOffer: true},
 }
 
 // firstTried returns the voter that is tried first, or the step that is taken instead.

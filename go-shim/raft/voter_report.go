@@ -1,0 +1,72 @@
+package raft
+
+import (
+	"context"
+	"errors"
+
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/forward"
+)
+
+// readiness is how soon a voter could serve as leader, from the best to the worst.
+type readiness int
+
+const (
+	voterIdle    readiness = iota
+	voterBusy              // its FSM or its storage is in a long call
+	voterBlocked           // it is restoring, stalled, shutting down or without room
+	voterPending           // its reply may still come
+	voterSilent            // it has not replied in time
+)
+
+// voterReport is what a voter has said about itself.
+type voterReport struct {
+	id        uint64
+	readiness readiness
+	applied   uint64
+	session   uint64 // from its reply to the hello, or 0
+
+	// These are false unless the voter is idle.
+	declinesOffer    bool
+	avoidsLeadership bool // it then declines offers too
+}
+
+// reportReadiness adds to the reply to a hello how soon this server could serve as leader.
+func (r *replica) reportReadiness(reply *forward.Message) {
+	reply.Applied, reply.HasApplied, reply.Text = r.applier.applied, true, r.obstacle()
+	reply.DeclinesOffer = reply.Text == "" && r.declinesOffer()
+	if reply.DeclinesOffer && r.avoidsLeadership {
+		reply.Text = busyObstacle // an older leader ranks a busy voter after the idle ones, but still accepts it
+	}
+}
+
+// decodeReport reads what reportReadiness has written.
+func decodeReport(id uint64, reply forward.Message) voterReport {
+	v := voterReport{id: id, applied: reply.Applied, session: reply.Session, declinesOffer: reply.DeclinesOffer}
+	switch {
+	case reply.Text == "":
+		v.readiness = voterIdle
+	case reply.Text != busyObstacle:
+		v.readiness = voterBlocked
+	case reply.DeclinesOffer:
+		v.readiness, v.avoidsLeadership = voterIdle, true
+	default:
+		v.readiness = voterBusy
+	}
+	return v
+}
+
+// askVoter counts only the log of a server that cannot report, such as one of a version before 0.1.3.
+func (n *Node) askVoter(ctx context.Context, id uint64) voterReport {
+	welcome, err := n.hello(ctx, id, never)
+	switch {
+	case err != nil && !errors.Is(err, ErrUnsupported):
+		return voterReport{id: id, readiness: voterSilent}
+	case err != nil || !welcome.HasApplied:
+		var peer core.Peer
+		_ = n.locked(func(r *replica) error { peer, _ = r.peer(id); return nil }) // a stopped node transfers nothing
+		return voterReport{id: id, readiness: voterIdle, applied: peer.Match, session: welcome.Session}
+	default:
+		return decodeReport(id, welcome)
+	}
+}
