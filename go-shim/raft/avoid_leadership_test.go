@@ -169,6 +169,28 @@ func TestVoterThatKeepsCrashingGetsFewOffers(t *testing.T) {
 	})
 }
 
+func TestLeadershipReturnsAfterEachOrderlyRestart(t *testing.T) {
+	runAvoiding(t, 3, 2, func(c *bulk) {
+		for range 8 {
+			c.must(c.Nodes[1].Shutdown(c.Context()))
+			time.Sleep(3 * time.Second)
+			c.Start(1)
+			time.Sleep(5 * time.Second)
+			c.expectLeaderAmong(1)
+		}
+	})
+}
+
+func TestVoterThatKeepsReturningTheLeadershipGetsFewOffers(t *testing.T) {
+	runAvoiding(t, 3, 2, func(c *bulk) {
+		c.expectFewOffers(1+3, func(bool) { // one of the first election, and three from server 2
+			if c.Nodes[1].State().Role == raft.Leader {
+				c.must(c.Nodes[1].TransferLeadership(c.Context(), 2))
+			}
+		})
+	})
+}
+
 func TestSiteWhoseLinkKeepsFailingGetsFewOffers(t *testing.T) {
 	runAvoiding(t, 5, 3, func(c *bulk) {
 		c.expectFewOffers(3*2*3, func(isDown bool) { // three from each remote voter to each one at home

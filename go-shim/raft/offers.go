@@ -36,9 +36,10 @@ type offer struct {
 	at, wait time.Duration // when it was made, and how long after that the next must wait
 	session  uint64        // identifies the voter's process
 
-	// wasLastLeader is true if this server has followed that voter, and no other since. A restart is then no
-	// excuse, or a voter that keeps crashing would get the leadership at each start.
-	wasLastLeader bool
+	// mayHaveCrashed is true if this server has followed that voter and no other since, and has not got the
+	// leadership from it by a transfer. A restart is then no excuse, or a voter that keeps crashing would get
+	// the leadership at each start.
+	mayHaveCrashed bool
 }
 
 // isSameProcess reports whether two session numbers come from one run of a server. A run counts them up
@@ -47,7 +48,7 @@ func isSameProcess(earlier, later uint64) bool { return later-earlier < 1<<32 }
 
 // isExcused reports whether a restart of the voter explains why the offer has failed.
 func (o offer) isExcused(v voterReport) bool {
-	return !o.wasLastLeader && !isSameProcess(o.session, v.session)
+	return !o.mayHaveCrashed && !isSameProcess(o.session, v.session)
 }
 
 // deferredVoters has the latest offer to each voter whose next one must still wait.
@@ -89,8 +90,17 @@ func (o *offers) noteFollowed(leader leadership, now time.Duration) {
 	}
 	o.followed, o.followedSince = leader, now
 	for id, made := range o.latest {
-		made.wasLastLeader = id == leader.id
+		made.mayHaveCrashed = id == leader.id
 		o.latest[id] = made
+	}
+}
+
+// noteTransfer records that the leader has transferred its leadership to this server, as in an orderly restart.
+// The offer still counts as failed if that voter keeps running, because it has then been unable to serve.
+func (o *offers) noteTransfer() {
+	if made, ok := o.latest[o.followed.id]; ok {
+		made.mayHaveCrashed = false
+		o.latest[o.followed.id] = made
 	}
 }
 

@@ -130,7 +130,7 @@ func TestOfferTable(t *testing.T) {
 		a, b := votersOf(in)
 		h := handover{isOptional: true, isOutOfTime: in.Is("late")}
 		if in["offer"] != "none" {
-			h.deferred = deferredVoters{'a': {wasLastLeader: in["offer"] == "crashed"}}
+			h.deferred = deferredVoters{'a': {mayHaveCrashed: in["offer"] == "crashed"}}
 		}
 		if in["offer"] != "same" {
 			a.session = 1 << 40
