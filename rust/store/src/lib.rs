@@ -156,7 +156,8 @@
 //! is larger than twice its live data plus four segments. Each new segment prompts at most one copy, which is one
 //! record, and is left out if the volume has no room for it.
 //!
-//! A file in which a read has failed is never reused. [`Store::retire_corrupt_files`] removes it.
+//! A file in which a read has failed is never reused. [`Store::retire_corrupt_files`] reports and removes it. While a
+//! group needs unreadable data, saves continue, but no later segment is released, so the log grows.
 #![forbid(unsafe_code)]
 
 mod batch;

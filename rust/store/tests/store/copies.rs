@@ -159,6 +159,26 @@ fn corrupt_file_is_reported_until_it_is_retired() {
     }
 }
 
+#[test]
+fn corrupt_entry_of_a_quiet_group_stops_no_save() {
+    let mut log = Shared::new();
+    log.append(QUIET, 300).unwrap();
+    let file = log.disk.open("log-1").unwrap();
+    file.write_at(250, &[0xff]).and_then(|()| file.sync()).unwrap();
+    let write_busily = |log: &mut Shared| {
+        for _ in 0..10 {
+            log.fill_three_segments().and_then(|()| log.compact(BUSY)).unwrap();
+        }
+    };
+    write_busily(&mut log);
+    assert!(matches!(log.retire(), Err(Error::Damaged { .. })));
+    log.compact(QUIET).unwrap();
+    log.retire().unwrap();
+    write_busily(&mut log);
+    assert!(log.files() <= 10, "{} files", log.files());
+    log.assert_reopens();
+}
+
 /// Cuts the power after each disk operation of `copy`. If `corrupt` is not 0, that entry is corrupt until then.
 fn cut_power_at_every_step(corrupt: Index, copy: fn(&mut Shared) -> Result<(), Error>) {
     let rng = &mut SmallRng::seed_from_u64(corrupt);
