@@ -42,7 +42,8 @@ type Config struct {
 	InsecurePlainText bool
 
 	// Configure, if not nil, can change other settings, such as timeouts and loggers, before Open uses
-	// them. It must not change the IDs, Voters, Join, Profile, SnapshotDir or Host.
+	// them. It must not change the IDs, Voters, Join, Profile, SnapshotDir or Host. To share a port with
+	// another protocol, set the transport's Listener and Dialer in it.
 	Configure func(*raft.Config, *transport.Options)
 
 	// Learner makes this server a read replica. It serves reads and forwards proposals, but never asks for

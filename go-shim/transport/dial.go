@@ -49,13 +49,18 @@ func (t *TCP) logRejectedServer(at place, reason error) {
 	}
 }
 
-// useNetworkOf makes the transport dial through the operating system, unless the listener has its own way.
+// useNetworkOf makes the transport dial through the operating system, unless the program or the listener
+// has its own way.
 func (t *TCP) useNetworkOf(listener net.Listener) {
 	t.connect = new(net.Dialer).DialContext
 	t.resolver = &resolve.Dialer{Lookup: lookupHost, Connect: t.connectInTime, Lifetime: t.ctx}
 	if own, ok := listener.(dialer.Listener); ok {
 		t.connect = own.Dial
 		t.resolver.Lookup = own.Lookup
+	}
+	if t.options.Dialer != nil {
+		t.connect = t.options.Dialer.DialContext
+		t.resolver.Lookup = nil // a proxy or a tls.Dialer needs the name
 	}
 }
 

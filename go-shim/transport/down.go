@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"strconv"
@@ -27,7 +28,7 @@ const (
 // encodePort returns an address's port, or nil if it has none. A server tells each client its source
 // port, which a proxy changes.
 func encodePort(address net.Addr) []byte {
-	_, text, _ := net.SplitHostPort(address.String())
+	_, text, _ := net.SplitHostPort(fmt.Sprint(address)) // a tunnel's connection may have no address
 	port, err := strconv.ParseUint(text, 10, 16)
 	if err != nil {
 		return nil
