@@ -37,6 +37,7 @@ const (
 var metrics = []metric{
 	{"term", "The current term.", gauge, func(s *raft.Stats) float64 { return float64(s.Term) }},
 	{"leader", "1 if this server is the leader.", gauge, func(s *raft.Stats) float64 { return truth(s.Role == raft.Leader) }},
+	{"voters", "The number of voters in the cluster.", gauge, func(s *raft.Stats) float64 { return float64(s.Voters) }},
 	{"commit_index", "The highest index known to be committed.", gauge, func(s *raft.Stats) float64 { return float64(s.CommitIndex) }},
 	{"applied_index", "The highest index given to the state machine.", gauge, func(s *raft.Stats) float64 { return float64(s.AppliedIndex) }},
 	{"last_index", "The index of the log's last entry.", gauge, func(s *raft.Stats) float64 { return float64(s.LastIndex) }},
@@ -91,11 +92,12 @@ type collector struct {
 	healthy, behind, active *prometheus.Desc
 	diskFree, diskNeeded    *prometheus.Desc
 	expiry, warning         *prometheus.Desc
+	replying                *prometheus.Desc
 }
 
 // New returns a Prometheus collector for a node's metrics, whose names begin with pontoon_raft_.
-// While the node is the leader, they include two metrics for each other server: how many entries it
-// lacks, and whether it replies.
+// While the node is the leader, they include the number of voters that reply, and two metrics for each
+// other server: how many entries it lacks, and whether it replies.
 //
 // The given Prometheus labels are added to every metric. Use them to distinguish several nodes in
 // one process, or pass nil if there is only one node.
@@ -118,6 +120,7 @@ func NewWithHealth(node *raft.Node, health func() error, labels prometheus.Label
 		behind:  describe("peer_entries_behind", "Entries that another server has not acknowledged to the leader yet.", "peer"),
 		active:  describe("peer_active", "1 if another server replies to the leader.", "peer"),
 
+		replying:   describe("voters_replying", "The voters that reply to this leader, including itself."),
 		diskFree:   describe("disk_free_bytes", "The free space of the log's volume or the snapshots', whichever has less to spare."),
 		diskNeeded: describe("disk_needed_bytes", "The free space that this volume should have for the log and the next snapshot."),
 	}
@@ -129,7 +132,7 @@ func NewWithHealth(node *raft.Node, health func() error, labels prometheus.Label
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(to chan<- *prometheus.Desc) {
-	for _, description := range append(c.descriptions, c.healthy, c.warning, c.expiry, c.behind, c.active, c.diskFree, c.diskNeeded) {
+	for _, description := range append(c.descriptions, c.healthy, c.warning, c.expiry, c.behind, c.active, c.diskFree, c.diskNeeded, c.replying) {
 		to <- description
 	}
 }
@@ -151,6 +154,9 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	if stats.DiskNeededBytes > 0 {
 		to <- prometheus.MustNewConstMetric(c.diskFree, gauge, float64(stats.DiskFreeBytes))
 		to <- prometheus.MustNewConstMetric(c.diskNeeded, gauge, float64(stats.DiskNeededBytes))
+	}
+	if stats.Role == raft.Leader {
+		to <- prometheus.MustNewConstMetric(c.replying, gauge, float64(stats.ReplyingVoters))
 	}
 	for _, peer := range stats.Peers {
 		id := fmt.Sprint(peer.ID)

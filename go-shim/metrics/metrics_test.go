@@ -64,8 +64,15 @@ pontoon_raft_leader{group="7"} 1
 # HELP pontoon_raft_peer_entries_behind Entries that another server has not acknowledged to the leader yet.
 # TYPE pontoon_raft_peer_entries_behind gauge
 pontoon_raft_peer_entries_behind{group="7",peer="2"} 4
+# HELP pontoon_raft_voters The number of voters in the cluster.
+# TYPE pontoon_raft_voters gauge
+pontoon_raft_voters{group="7"} 1
+# HELP pontoon_raft_voters_replying The voters that reply to this leader, including itself.
+# TYPE pontoon_raft_voters_replying gauge
+pontoon_raft_voters_replying{group="7"} 1
 `
 	names := []string{"pontoon_raft_certificate_expiry_timestamp_seconds", "pontoon_raft_commands_total", "pontoon_raft_healthy", "pontoon_raft_last_index", "pontoon_raft_leader", "pontoon_raft_peer_entries_behind"}
+	names = append(names, "pontoon_raft_voters", "pontoon_raft_voters_replying")
 	if err := testutil.GatherAndCompare(registry, strings.NewReader(want), names...); err != nil {
 		t.Error(err)
 	}

@@ -153,7 +153,7 @@ func (c *bulk) expectFewOffers(most int, setFault func(isOn bool)) {
 		time.Sleep(5 * time.Second)
 	}
 	if offers := strings.Count(c.Logs(), "this leader avoids leadership"); offers < 2 || offers > most {
-		c.Errorf("there were %d offers, want 2 to %d", offers, most)
+		c.Errorf("there were %d offers, want 2 to %d\n%s", offers, most, c.Logs())
 	}
 }
 

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"slices"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -61,6 +62,11 @@ type Stats struct {
 	// the log and the next snapshot. If those are on two volumes, both fields describe the one that has less to spare.
 	// They are measured at least once per election timeout, and are both 0 if the node cannot measure a volume.
 	DiskFreeBytes, DiskNeededBytes uint64
+	// Voters is the number of voters in this server's latest membership. ReplyingVoters is how many of them count
+	// toward a majority now: the leader itself, and each that has replied within the last election timeout and is not
+	// waiting to be admitted. It is 0 unless this server is the leader. The cluster keeps serving if
+	// ReplyingVoters - (Voters/2 + 1) more voters fail.
+	Voters, ReplyingVoters int
 }
 
 // Peer is the leader's view of another server: its replication progress and whether it replies.
@@ -105,5 +111,23 @@ func (n *Node) Stats() Stats {
 			stats.Peers = append(stats.Peers, Peer{ID: p.ID, MatchIndex: p.Match, IsActive: p.Active, NeedsSnapshot: p.Mode == core.Snapshots, Silence: r.silence(p.ID)})
 		}
 	}
+	stats.Voters, stats.ReplyingVoters = r.countVoters(stats.Peers)
 	return stats
+}
+
+// countVoters returns Stats.Voters and Stats.ReplyingVoters.
+func (r *replica) countVoters(peers []Peer) (voters, replying int) {
+	if r.err != nil {
+		return 0, 0
+	}
+	members, _ := r.core.Members() // the next input reports a failure
+	if r.state.Role == core.Leader && slices.Contains(members.Voters, r.state.ID) {
+		replying++
+	}
+	for _, p := range peers {
+		if p.IsActive && slices.Contains(members.Voters, p.ID) && !slices.Contains(r.identity.Untrusted, p.ID) {
+			replying++
+		}
+	}
+	return len(members.Voters), replying
 }

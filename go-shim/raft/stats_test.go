@@ -64,3 +64,26 @@ func TestHealthWithoutALeader(t *testing.T) {
 		c.Until("it notices", func() bool { return errors.Is(c.Nodes[alone].Health(), raft.ErrNoLeader) })
 	})
 }
+
+func TestStatsCountTheVotersThatReply(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader := c.Leader()
+		follower := leader.State().ID%3 + 1
+		learner := follower%3 + 1
+		expect := func(node *raft.Node, voters, replying int) {
+			c.Helper()
+			if s := node.Stats(); s.Voters != voters || s.ReplyingVoters != replying {
+				c.Errorf("server %d counts %d of %d voters, want %d of %d", s.ID, s.ReplyingVoters, s.Voters, replying, voters)
+			}
+		}
+		expect(leader, 3, 3)
+		expect(c.Nodes[follower], 3, 0)
+		c.Network.Isolate(learner, true)
+		time.Sleep(3 * time.Second)
+		expect(leader, 3, 2)
+		c.must(leader.DemoteServer(c.Context(), learner))
+		c.Network.Isolate(learner, false)
+		time.Sleep(3 * time.Second)
+		expect(leader, 2, 2)
+	})
+}

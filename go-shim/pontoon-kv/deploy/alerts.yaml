@@ -52,6 +52,17 @@ groups:
         annotations:
           description: >-
             A member does not reply to the leader. The /health of the other servers does not show this.
+      # A server without other members has no peer_active, and is taken to be alone on purpose. Raise the
+      # duration if a rolling restart takes longer.
+      - alert: PontoonNoSpareVoter
+        expr: >-
+          group by (job) (pontoon_raft_voters_replying <= floor(pontoon_raft_voters / 2) + 1)
+          and on (job) pontoon_raft_peer_active
+        for: 15m
+        annotations:
+          description: >-
+            The cluster stops if one more voter fails. Start or replace the voters that are down. If RAFT MEMBERS
+            lists fewer than three voters, as after a recovery, make more servers voters.
       - alert: PontoonPeerFallingBehind
         expr: deriv(pontoon_raft_peer_entries_behind[5m]) > 0 and pontoon_raft_peer_entries_behind > 10000
         for: 5m

@@ -142,3 +142,70 @@ tests:
         eval_time: 7m
         exp_samples:
           - {labels: '{alertname="PontoonLowDiskSpace"}', value: 1}
+  - name: one voter and a replica after a recovery, until there are three voters
+    interval: 1m
+    input_series:
+      - {series: 'pontoon_raft_voters{job="kv", instance="a"}', values: 1+0x19 3+0x10}
+      - {series: 'pontoon_raft_voters_replying{job="kv", instance="a"}', values: 1+0x19 3+0x10}
+      - {series: 'pontoon_raft_peer_active{job="kv", instance="a", peer="2"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertname="PontoonNoSpareVoter", alertstate="firing"})
+        eval_time: 14m
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertname="PontoonNoSpareVoter", alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="PontoonNoSpareVoter", job="kv"}', value: 1}
+      - expr: count by (alertname, job) (ALERTS{alertname="PontoonNoSpareVoter", alertstate="firing"})
+        eval_time: 21m
+        exp_samples: []
+  - name: one of three voters stays down
+    interval: 1m
+    input_series:
+      - {series: 'pontoon_raft_voters{job="kv", instance="a"}', values: 3+0x20}
+      - {series: 'pontoon_raft_voters_replying{job="kv", instance="a"}', values: 2+0x20}
+      - {series: 'pontoon_raft_peer_active{job="kv", instance="a", peer="2"}', values: 0+0x20}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertname="PontoonNoSpareVoter", alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="PontoonNoSpareVoter", job="kv"}', value: 1}
+  - name: one of five voters stays down, and then another
+    interval: 1m
+    input_series:
+      - {series: 'pontoon_raft_voters{job="kv", instance="a"}', values: 5+0x40}
+      - {series: 'pontoon_raft_voters_replying{job="kv", instance="a"}', values: 4+0x19 3+0x20}
+      - {series: 'pontoon_raft_peer_active{job="kv", instance="a", peer="2"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertname="PontoonNoSpareVoter", alertstate="firing"})
+        eval_time: 19m
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertname="PontoonNoSpareVoter", alertstate="firing"})
+        eval_time: 36m
+        exp_samples:
+          - {labels: '{alertname="PontoonNoSpareVoter", job="kv"}', value: 1}
+  - name: a single server
+    interval: 1m
+    input_series:
+      - {series: 'pontoon_raft_voters{job="kv", instance="a"}', values: 1+0x30}
+      - {series: 'pontoon_raft_voters_replying{job="kv", instance="a"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertname="PontoonNoSpareVoter", alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+  - name: a rolling restart that takes four minutes for each of three voters
+    interval: 1m
+    input_series:
+      - {series: 'pontoon_raft_voters{job="kv", instance="a"}', values: 3+0x9 stale}
+      - {series: 'pontoon_raft_voters_replying{job="kv", instance="a"}', values: 3 3 2+0x7 stale}
+      - {series: 'pontoon_raft_peer_active{job="kv", instance="a", peer="2"}', values: 1 1 0+0x3 1+0x3 stale}
+      - {series: 'pontoon_raft_voters{job="kv", instance="b"}', values: 3+0x20}
+      - {series: 'pontoon_raft_voters_replying{job="kv", instance="b"}', values: _x10 2+0x3 3+0x6}
+      - {series: 'pontoon_raft_peer_active{job="kv", instance="b", peer="1"}', values: _x10 0+0x3 1+0x6}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertname="PontoonNoSpareVoter", alertstate="firing"})
+        eval_time: 13m
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertname="PontoonNoSpareVoter", alertstate="firing"})
+        eval_time: 18m
+        exp_samples: []
