@@ -48,9 +48,9 @@ func (c *connection) cluster(args [][]byte) reply {
 	name, problem := subcommand(args, map[string]int{"slots": 2, "nodes": 2, "info": 2, "myid": 2, "keyslot": 3})
 	switch name {
 	case "slots":
-		return clusterSlots(&state, members)
+		return clusterSlots(state.ID, c.server.view(&state), members)
 	case "nodes":
-		return clusterNodes(&state, members)
+		return clusterNodes(state.ID, c.server.view(&state), members)
 	case "myid":
 		return text(nodeName(state.ID))
 	case "keyslot":
@@ -68,19 +68,14 @@ func (c *connection) cluster(args [][]byte) reply {
 	return problem
 }
 
-func clusterSlots(state *raft.Stats, members []raft.Member) reply {
+func clusterSlots(own uint64, view leaderView, members []raft.Member) reply {
 	if len(members) == 0 {
 		return array()
 	}
-	// Clients give up on an empty table. Without a leader this server stands first, and replies
-	// CLUSTERDOWN or MOVED to their next command.
-	first := state.ID
-	if state.HasLeader {
-		first = state.Leader
-	}
+	first := view.master(own, members)
 	row := []reply{integer(0), integer(slots - 1)}
 	for _, m := range members {
-		if isDown(state, m.ID) {
+		if slices.Contains(view.down, m.ID) {
 			continue
 		}
 		host, port := address.Split(address.Clients(m.Address))
@@ -93,24 +88,24 @@ func clusterSlots(state *raft.Stats, members []raft.Member) reply {
 	return array(array(row...))
 }
 
-func clusterNodes(state *raft.Stats, members []raft.Member) reply {
+func clusterNodes(own uint64, view leaderView, members []raft.Member) reply {
 	var lines strings.Builder
 	for _, m := range members {
-		role, served := "slave "+nodeName(state.Leader), ""
-		if m.ID == state.Leader {
+		role, served := "slave "+nodeName(view.leader), ""
+		if m.ID == view.leader {
 			role, served = "master -", fmt.Sprintf(" 0-%d", slots-1)
 		}
 		if m.Learner {
 			role = strings.Replace(role, " ", ",nofailover ", 1)
 		}
-		if m.ID == state.ID {
+		if m.ID == own {
 			role = "myself," + role
 		}
 		link := "connected"
-		if isDown(state, m.ID) {
+		if slices.Contains(view.down, m.ID) {
 			role, link = strings.Replace(role, " ", ",fail ", 1), "disconnected"
 		}
-		fmt.Fprintf(&lines, "%s %s@0 %s 0 0 %d %s%s\n", nodeName(m.ID), address.Redis(address.Clients(m.Address)), role, state.Term, link, served)
+		fmt.Fprintf(&lines, "%s %s@0 %s 0 0 %d %s%s\n", nodeName(m.ID), address.Redis(address.Clients(m.Address)), role, view.term, link, served)
 	}
 	return verbatim(lines.String())
 }

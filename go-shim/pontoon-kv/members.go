@@ -24,12 +24,6 @@ func findPeer(stats *raft.Stats, id uint64) (raft.Peer, bool) {
 	return raft.Peer{}, false
 }
 
-// isDown reports whether this server leads and a member has stopped replying to it.
-func isDown(stats *raft.Stats, id uint64) bool {
-	peer, _ := findPeer(stats, id)
-	return peer.Silence >= downAfter
-}
-
 // isProgressing reports whether a change waits for a disk or a learner, and not for a silent server.
 // target is the server that it names by ID, or 0.
 func (s *server) isProgressing(target uint64) bool {

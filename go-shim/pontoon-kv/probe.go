@@ -27,8 +27,13 @@ const (
 
 // probe is PROBE: this server's ID, its cluster's ID, and its wall clock in milliseconds. It needs no
 // password, so that a server can ask a doubtful address without giving the password away.
-func (c *connection) probe([][]byte) reply {
+func (c *connection) probe(args [][]byte) reply {
 	s := c.server
+	if len(args) == 2 && lower(args[1]) == "leader" {
+		return s.probeLeader()
+	} else if len(args) > 1 {
+		return failure("ERR %v: use PROBE or PROBE LEADER", errSyntax)
+	}
 	return text(fmt.Sprintf("%d %016x %d", s.node.State().ID, s.node.Identity().Cluster, s.db.clock.Wall()))
 }
 

@@ -1,0 +1,166 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
+	"pontoon.dev/go-shim/raft"
+)
+
+// Only the leader knows which members are down, and a server that is cut off from Raft does not even know the
+// leader. So that no server sends clients to a lost one, each asks for the leader's view at its client address.
+// The view only steers clients. Raft still decides which server may execute a command.
+
+// viewInterval is the pause between two such requests.
+const viewInterval = 2 * time.Second
+
+// leaderView is what a server tells clients about the members.
+type leaderView struct {
+	hasLeader    bool
+	leader, term uint64
+	down         []uint64 // the members that have stopped replying to the leader
+	replying     []uint64 // the voters that have replied at their client addresses
+}
+
+// knownLeader is the part of a server's own state on which a fetched view depends.
+type knownLeader struct {
+	hasLeader    bool
+	leader, term uint64
+}
+
+func knownLeaderOf(state raft.State) knownLeader {
+	return knownLeader{state.HasLeader, state.Leader, state.Term}
+}
+
+// fetchedView is outdated as soon as this server learns of a change of the leader.
+type fetchedView struct {
+	leaderView
+	under knownLeader
+}
+
+// ownView is what a server knows from Raft alone.
+func ownView(stats *raft.Stats) leaderView {
+	view := leaderView{hasLeader: stats.HasLeader, leader: stats.Leader, term: stats.Term}
+	for _, peer := range stats.Peers {
+		if peer.Silence >= downAfter {
+			view.down = append(view.down, peer.ID)
+		}
+	}
+	return view
+}
+
+// view returns the best view that this server has.
+func (s *server) view(stats *raft.Stats) leaderView {
+	view := ownView(stats)
+	fetched := s.fetchedView.Load()
+	switch {
+	case fetched == nil || fetched.under != knownLeaderOf(stats.State):
+	case fetched.hasLeader:
+		view = fetched.leaderView
+	default:
+		view.replying = fetched.replying
+	}
+	return view
+}
+
+// master decides which member comes first in CLUSTER SLOTS. Clients give up on an empty table, so it names one even
+// without a leader. That server replies CLUSTERDOWN or MOVED to their next command. It is a voter, because a lost
+// learner must not keep clients from a healthy cluster.
+func (v leaderView) master(own uint64, members []raft.Member) uint64 {
+	self, _ := findMember(members, own)
+	voter := slices.IndexFunc(members, func(m raft.Member) bool { return !m.Learner })
+	switch {
+	case v.hasLeader:
+		return v.leader
+	case !self.Learner || voter < 0:
+		return own
+	case len(v.replying) > 0:
+		return v.replying[0]
+	default:
+		return members[voter].ID
+	}
+}
+
+// probeLeader is PROBE LEADER. A leader replies with its ID, its cluster's ID, its term and the IDs of the members
+// that are down. Any other server replies with an empty text.
+func (s *server) probeLeader() reply {
+	stats := s.node.Stats()
+	if stats.Role != raft.Leader {
+		return text("")
+	}
+	line := fmt.Sprintf("%d %016x %d", stats.ID, s.node.Identity().Cluster, stats.Term)
+	for _, id := range ownView(&stats).down {
+		line += fmt.Sprint(" ", id)
+	}
+	return text(line)
+}
+
+// parseView reads the reply of member id to PROBE LEADER. It returns the zero value unless that member leads this cluster.
+func parseView(line string, id, cluster uint64) leaderView {
+	rest, isLeader := strings.CutPrefix(line, fmt.Sprintf("%d %016x ", id, cluster))
+	var numbers []uint64
+	for _, field := range strings.Fields(rest) {
+		number, err := strconv.ParseUint(field, 10, 64)
+		if err != nil {
+			return leaderView{}
+		}
+		numbers = append(numbers, number)
+	}
+	if !isLeader || len(numbers) == 0 {
+		return leaderView{}
+	}
+	return leaderView{hasLeader: true, leader: id, term: numbers[0], down: numbers[1:]}
+}
+
+// watchLeader fetches the view at intervals, and whenever the leader changes.
+func (s *server) watchLeader() {
+	var under knownLeader
+	var last time.Time
+	for !wait(s.node.Done(), tickInterval) {
+		state := s.node.State()
+		if knownLeaderOf(state) == under && time.Since(last) < viewInterval {
+			continue
+		}
+		under = knownLeaderOf(state)
+		s.fetchedView.Store(&fetchedView{s.fetchView(state), under})
+		last = time.Now()
+	}
+}
+
+// fetchView asks the leader, or without one all other voters. It ignores a leader of an earlier term.
+func (s *server) fetchView(state raft.State) (view leaderView) {
+	var mu sync.Mutex
+	var replying []uint64
+	var requests sync.WaitGroup
+	for _, m := range s.shownMembers() {
+		mayLead := m.ID == state.Leader
+		if !state.HasLeader {
+			mayLead = !m.Learner
+		}
+		if !mayLead || m.ID == state.ID {
+			continue
+		}
+		requests.Go(func() {
+			line, err := callOnce(address.Clients(m.Address), access{tls: s.access.tls}, probeTimeout, "PROBE", "LEADER")
+			found := parseView(line, m.ID, s.node.Identity().Cluster)
+			mu.Lock()
+			defer mu.Unlock()
+			if err == nil || errors.As(err, new(redis.Error)) { // a release before 0.1.10 rejects the argument
+				replying = append(replying, m.ID)
+			}
+			if found.hasLeader && found.term >= max(state.Term, view.term) {
+				view = found
+			}
+		})
+	}
+	requests.Wait()
+	view.replying = replying
+	return view
+}

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"pontoon.dev/go-shim/internal/truthtable"
+	"pontoon.dev/go-shim/raft"
+)
+
+func TestMasterTable(t *testing.T) {
+	truthtable.Check(t, `
+		leader  learner  voterReplies  result
+		yes     *        *             leader
+		no      no       *             self
+		no      yes      yes           replying
+		no      yes      no            firstVoter
+	`, func(in truthtable.Inputs) string {
+		view := leaderView{hasLeader: in.Is("leader"), leader: 4}
+		if in.Is("voterReplies") {
+			view.replying = []uint64{3}
+		}
+		members := []raft.Member{{ID: 1, Learner: in.Is("learner")}, {ID: 2}, {ID: 3}, {ID: 4}}
+		return []string{"self", "firstVoter", "replying", "leader"}[view.master(1, members)-1]
+	})
+}
+
+func TestViewComesOnlyFromThatLeaderOfThisCluster(t *testing.T) {
+	for line, want := range map[string]leaderView{
+		"2 00000000000000ab 7 4 5": {hasLeader: true, leader: 2, term: 7, down: []uint64{4, 5}},
+		"3 00000000000000ab 7":     {},
+		"2 00000000000000ac 7":     {},
+		"2 00000000000000ab x":     {},
+		"2 00000000000000ab ":      {},
+		"":                         {},
+	} {
+		if got := parseView(line, 2, 0xab); !reflect.DeepEqual(got, want) {
+			t.Errorf("%q: got %+v, want %+v", line, got, want)
+		}
+	}
+}
+
+// expectSlots waits until a server lists these servers in CLUSTER SLOTS, with the first as the master.
+func (c *cluster) expectSlots(at *process, want ...*process) {
+	c.Helper()
+	c.until(fmt.Sprintf("server %d lists %d servers, and server %d first", at.id, len(want), want[0].id), func() bool {
+		reply, _ := c.query(at, "CLUSTER", "SLOTS")
+		var listed []int
+		for _, p := range c.all {
+			if position := strings.Index(reply, nodeName(uint64(p.id))); position >= 0 {
+				listed = append(listed, position)
+			}
+		}
+		for _, p := range want {
+			if !strings.Contains(reply, nodeName(uint64(p.id))) {
+				return false
+			}
+		}
+		return len(listed) == len(want) && strings.Index(reply, nodeName(uint64(want[0].id))) == slices.Min(listed)
+	})
+}
+
+func TestNoServerSendsClientsToALostReplica(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	leader, follower, replica := c.all[0], c.all[1], c.all[2]
+	c.lead(leader)
+	c.expect(leader, "RAFT DEMOTE 3", "+OK")
+	c.expect(leader, "INFO", "voters:2\r\nvoters_replying:2\r\n")
+
+	replica.signal(syscall.SIGSTOP)
+	c.expectSlots(follower, leader, follower)
+	c.expect(follower, "CLUSTER NODES", "slave,nofailover,fail")
+	replica.signal(syscall.SIGCONT)
+	c.expectSlots(follower, leader, follower, replica)
+
+	replica.proxy.set(linkBlackHole) // its client port still replies
+	for _, p := range c.all {
+		c.expectSlots(p, leader, follower)
+	}
+	if _, err := c.query(replica, "SET", "k", "v"); err == nil || !strings.HasSuffix(err.Error(), leader.clients) {
+		t.Errorf("the replica replies %v, want a redirect to %s", err, leader.clients)
+	}
+}
