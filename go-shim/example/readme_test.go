@@ -111,7 +111,7 @@ func runDocumentedServer(t *testing.T, dir, certificates, address string, isInit
 	}
 	node := server.Node
 
-	// docs/service.md shows this loop.
+	// docs/reference/leadership.md shows this loop.
 	setActive := func(isLeader bool) {
 		if isLeader {
 			cancel()

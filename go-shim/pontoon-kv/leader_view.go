@@ -14,7 +14,7 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// Only the leader knows which members are down, and a server that is cut off from Raft does not even know the
+// Only the leader knows which members are down, and a server that is partitioned from Raft does not even know the
 // leader. So that no server sends clients to a lost one, each asks for the leader's view at its client address.
 // The view only steers clients. Raft still decides which server may execute a command.
 
