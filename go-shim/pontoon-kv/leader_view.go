@@ -27,6 +27,7 @@ type leaderView struct {
 	leader, term uint64
 	down         []uint64 // the members that have stopped replying to the leader
 	replying     []uint64 // the voters that have replied at their client addresses
+	reachesPorts bool     // this server can reach those addresses, so a voter that is silent there is down
 }
 
 // knownLeader is the part of a server's own state on which a fetched view depends.
@@ -65,21 +66,21 @@ func (s *server) view(stats *raft.Stats) leaderView {
 	case fetched.hasLeader:
 		view = fetched.leaderView
 	default:
-		view.replying = fetched.replying
+		view.replying, view.reachesPorts = fetched.replying, fetched.reachesPorts
 	}
 	return view
 }
 
 // master decides which member comes first in CLUSTER SLOTS. Clients give up on an empty table, so it names one even
-// without a leader. That server replies CLUSTERDOWN or MOVED to their next command. It is a voter, because a lost
-// learner must not keep clients from a healthy cluster.
+// without a leader. That server replies CLUSTERDOWN or MOVED to their next command. A lost learner must not keep
+// clients from a healthy cluster, so it names a voter, unless it cannot tell which of them run.
 func (v leaderView) master(own uint64, members []raft.Member) uint64 {
 	self, _ := findMember(members, own)
 	voter := slices.IndexFunc(members, func(m raft.Member) bool { return !m.Learner })
 	switch {
 	case v.hasLeader:
 		return v.leader
-	case !self.Learner || voter < 0:
+	case !self.Learner, voter < 0, !v.reachesPorts:
 		return own
 	case len(v.replying) > 0:
 		return v.replying[0]
@@ -123,18 +124,32 @@ func parseView(line string, id, cluster uint64) leaderView {
 func (s *server) watchLeader() {
 	var under knownLeader
 	var last time.Time
+	var reachesPorts bool
 	for !wait(s.node.Done(), tickInterval) {
 		state := s.node.State()
 		if knownLeaderOf(state) == under && time.Since(last) < viewInterval {
 			continue
 		}
 		under = knownLeaderOf(state)
-		s.fetchedView.Store(&fetchedView{s.fetchView(state), under})
+		view := s.fetchView(state)
+		if len(view.replying) > 0 {
+			reachesPorts = true
+		} else if under.hasLeader && knownLeaderOf(s.node.State()) == under {
+			reachesPorts = false // the leader runs, and yet its client address is silent
+		}
+		view.reachesPorts = reachesPorts
+		s.fetchedView.Store(&fetchedView{view, under})
 		last = time.Now()
 	}
 }
 
-// fetchView asks the leader, or without one all other voters. It ignores a leader of an earlier term.
+// isViewFor reports whether a server may use a leader's view. Without a leader of its own, it must be a member that
+// this leader misses. A removed server, or a copy of a running one, must not send its clients into the cluster.
+func (v leaderView) isViewFor(state raft.State) bool {
+	return v.hasLeader && v.term >= state.Term && (state.HasLeader || slices.Contains(v.down, state.ID))
+}
+
+// fetchView asks the leader, or without one all other voters.
 func (s *server) fetchView(state raft.State) (view leaderView) {
 	var mu sync.Mutex
 	var replying []uint64
@@ -155,7 +170,7 @@ func (s *server) fetchView(state raft.State) (view leaderView) {
 			if err == nil || errors.As(err, new(redis.Error)) { // a release before 0.1.10 rejects the argument
 				replying = append(replying, m.ID)
 			}
-			if found.hasLeader && found.term >= max(state.Term, view.term) {
+			if found.isViewFor(state) && found.term >= view.term {
 				view = found
 			}
 		})

@@ -14,13 +14,14 @@ import (
 
 func TestMasterTable(t *testing.T) {
 	truthtable.Check(t, `
-		leader  learner  voterReplies  result
-		yes     *        *             leader
-		no      no       *             self
-		no      yes      yes           replying
-		no      yes      no            firstVoter
+		leader  learner  reachesPorts  voterReplies  result
+		yes     *        *             *             leader
+		no      no       *             *             self
+		no      yes      no            *             self
+		no      yes      yes           yes           replying
+		no      yes      yes           no            firstVoter
 	`, func(in truthtable.Inputs) string {
-		view := leaderView{hasLeader: in.Is("leader"), leader: 4}
+		view := leaderView{hasLeader: in.Is("leader"), leader: 4, reachesPorts: in.Is("reachesPorts")}
 		if in.Is("voterReplies") {
 			view.replying = []uint64{3}
 		}
@@ -84,5 +85,19 @@ func TestNoServerSendsClientsToALostReplica(t *testing.T) {
 	}
 	if _, err := c.query(replica, "SET", "k", "v"); err == nil || !strings.HasSuffix(err.Error(), leader.clients) {
 		t.Errorf("the replica replies %v, want a redirect to %s", err, leader.clients)
+	}
+}
+
+func TestRemovedServerSendsNoClientIntoTheCluster(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	leader, removed := c.all[0], c.all[2]
+	c.lead(leader)
+	c.expect(leader, "RAFT REMOVE 3", "+OK")
+	c.until("the removed server knows no leader", func() bool { return c.info(removed)["leader"] == "0" })
+	// A read waits for the whole timeout, in which the server asks for the leader's view several times.
+	_, err := callOnce(removed.clients, access{}, 2*timeout, "GET", "k")
+	if err == nil || !strings.HasPrefix(err.Error(), "CLUSTERDOWN") {
+		t.Errorf("got %v, want CLUSTERDOWN", err)
 	}
 }

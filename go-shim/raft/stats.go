@@ -64,8 +64,8 @@ type Stats struct {
 	DiskFreeBytes, DiskNeededBytes uint64
 	// Voters is the number of voters in this server's latest membership. ReplyingVoters is how many of them count
 	// toward a majority now: the leader itself, and each that has replied within the last election timeout and is not
-	// waiting to be admitted. It is 0 unless this server is the leader. The cluster keeps serving if
-	// ReplyingVoters - (Voters/2 + 1) more voters fail.
+	// waiting to be admitted. It is 0 unless this server is the leader. If those voters are healthy, the cluster
+	// keeps serving when ReplyingVoters - (Voters/2 + 1) more fail. One whose log files were deleted still replies.
 	Voters, ReplyingVoters int
 }
 
