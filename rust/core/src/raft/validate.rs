@@ -218,7 +218,11 @@ pub(super) fn check_restored(config: &Config, outline: &Outline) -> Result<(), C
     }
     let is_service = config.profile == Profile::Service;
     if is_service && restored.snapshot.as_ref().is_some_and(|s| s.members.is_none()) {
-        return corrupt("its snapshot does not have the members that were stored with it");
+        return Err(ConfigError(
+            "the snapshot has no members, which the service profile needs: if the lab profile wrote it, start the \
+             server in that profile; otherwise pass the members that were stored with it"
+                .into(),
+        ));
     }
     if restored.snapshot.is_some() && base == 0 {
         return corrupt("it has a snapshot at index 0");

@@ -203,6 +203,23 @@ fn a_corrupt_restored_state_is_refused() {
 }
 
 #[test]
+fn a_snapshot_of_the_lab_profile_is_not_called_corrupt() {
+    let snapshot = Snapshot {
+        members: None,
+        index: 4,
+        term: 2,
+        data: "s".into(),
+    };
+    let restored = Restored {
+        snapshot: Some(snapshot),
+        ..Restored::default()
+    };
+    let error = Raft::restore(Config::service(1, vec![1, 2, 3], 7), restored, 0).err();
+    let text = error.map_or(String::new(), |error| error.to_string());
+    assert!(text.contains("lab profile") && !text.contains("corrupt"), "{text}");
+}
+
+#[test]
 fn the_lab_profile_rejects_the_messages_of_services() {
     let why = "the lab profile has neither PreVote nor transfers";
     malformed(ask(9).ballot(Ballot::PreVote), why);
