@@ -5,6 +5,7 @@
 # tenth as large, links faster, and does not collide with another Rust library in the same program.
 # BINUTILS is the prefix of the tools' names, for cross-compiling.
 set -eu
+export LC_ALL=C # Apple's tr rejects binary input in a UTF-8 locale
 in=$1 out=$2 tools=${BINUTILS:-}
 work=$(mktemp -d "$out.XXXXXX") # beside OUT, so that the final rename is atomic
 trap 'rm -rf "$work"' EXIT

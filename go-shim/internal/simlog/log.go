@@ -5,7 +5,6 @@ package simlog
 import (
 	"math/rand/v2"
 	"os"
-	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -20,9 +19,8 @@ const SegmentBytes = 8 << 10
 
 // UseTinySegments applies to every log that the process opens until restore is called.
 func UseTinySegments() (restore func()) {
-	const variable = "PONTOON_TEST_SEGMENT_BYTES"
-	_ = os.Setenv(variable, strconv.Itoa(SegmentBytes)) // the name is valid
-	return func() { _ = os.Unsetenv(variable) }
+	core.SegmentBytesForTests.Store(SegmentBytes)
+	return func() { core.SegmentBytesForTests.Store(0) }
 }
 
 // Options are the faults of a Log, and its reports. The zero value has none.
