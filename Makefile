@@ -62,7 +62,9 @@ install: labrun ## install labrun into BINDIR=/directory (or PREFIX, which means
 	@labtests/runner/install.sh "$(LABRUN)" "$(or $(call home,$(BINDIR)),$(call home,$(PREFIX)),$(shell $(GO) env GOBIN),$(shell $(GO) env GOPATH)/bin)"
 
 serve: shimlib ## run three durable servers that speak the Redis protocol, until Ctrl-C
-	@$(GO) -C go-shim/pontoon-kv build -o "$(TARGET)/pontoon-kv" . && exec "$(TARGET)/pontoon-kv" demo "$(TARGET)/serve"
+	@set -o pipefail && . rust/ffi/progress.sh && with_progress "Building pontoon-kv, which takes about a minute the first time." \
+	  $(GO) -C go-shim/pontoon-kv build -v -o "$(TARGET)/pontoon-kv" .
+	@exec "$(TARGET)/pontoon-kv" demo "$(TARGET)/serve"
 
 dist: build ## build a release in target/dist: Go modules, the C library, programs (VERSION=v0.1.0 PLATFORMS="linux-arm64 darwin-arm64")
 	@labtests/runner/internal/dist/dist.sh "$(TARGET)/dist" "$(VERSION)" $(PLATFORMS)

@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -20,6 +22,11 @@ func demo(folder string) error {
 		return err
 	}
 	const host, peers = "127.0.0.1", "127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003"
+	for id := 1; id <= 3; id++ {
+		if err := checkFree(demoAddresses(id)); err != nil {
+			return err
+		}
+	}
 	if err := certificates(filepath.Join(folder, "tls"), host); err != nil {
 		return err
 	}
@@ -28,9 +35,9 @@ func demo(folder string) error {
 	var servers sync.WaitGroup
 	for id := 1; id <= 3; id++ {
 		name := fmt.Sprint(id)
+		listen, clients, status := demoAddresses(id)
 		args := []string{"-data", filepath.Join(folder, name), "-tls", filepath.Join(folder, "tls", host),
-			"-listen", fmt.Sprint("127.0.0.1:", 7000+id), "-clients", fmt.Sprint("127.0.0.1:", 6378+id),
-			"-status", fmt.Sprint("127.0.0.1:", 8000+id), "-peers", peers}
+			"-listen", listen, "-clients", clients, "-status", status, "-peers", peers}
 		servers.Go(func() { keep(ctx, own, name, args) })
 	}
 	if err := initCommand([]string{host + ":6379"}); err != nil && !strings.Contains(err.Error(), "already initialized") {
@@ -40,6 +47,25 @@ func demo(folder string) error {
 	}
 	fmt.Print("\nTry:  redis-cli -c set greeting hello\n      redis-cli -c -p 6381 get greeting\n      kill -9 one of the processes: the others keep serving, and it is restarted\n\nCtrl-C stops them. They keep their data for the next start.\n\n")
 	servers.Wait()
+	return nil
+}
+
+func demoAddresses(id int) (listen, clients, status string) {
+	return fmt.Sprint("127.0.0.1:", 7000+id), fmt.Sprint("127.0.0.1:", 6378+id), fmt.Sprint("127.0.0.1:", 8000+id)
+}
+
+// checkFree binds each address for a moment, so that the demo sends no command to another program.
+func checkFree(addresses ...string) error {
+	for _, at := range addresses {
+		listener, err := net.Listen("tcp", at)
+		if errors.Is(err, syscall.EADDRINUSE) {
+			return fmt.Errorf("the demo needs %s, which is in use: stop the program that listens there, such as redis-server "+
+				"or another demo, or start servers on other ports as docs/walkthrough.md shows", at)
+		} else if err != nil {
+			return err
+		}
+		listener.Close()
+	}
 	return nil
 }
 
