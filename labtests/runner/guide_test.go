@@ -28,7 +28,7 @@ func TestGuidePrintsItsPages(t *testing.T) {
 
 // guidePages returns the path of each page of the guide by its name.
 func guidePages(t *testing.T) map[string]string {
-	pages := map[string]string{"membership": filepath.Join(root(t), "docs/membership.md")}
+	pages := map[string]string{}
 	paths, _ := filepath.Glob(filepath.Join(root(t), "docs", "guide", "*.md")) // the pattern is valid
 	for _, path := range paths {
 		pages[strings.TrimSuffix(filepath.Base(path), ".md")] = path

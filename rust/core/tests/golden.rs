@@ -39,7 +39,7 @@ fn scenarios_go_as_written() {
 /// The guide quotes scenarios: every piece of an excerpt stands in one, word for word.
 #[test]
 fn the_guide_quotes_scenarios_as_they_are() {
-    let guide = fs::read_to_string(folder().join("../../../../docs/membership.md")).expect("the page");
+    let guide = fs::read_to_string(folder().join("../../../../docs/guide/membership.md")).expect("the page");
     let files = fs::read_dir(folder()).expect("the folder of scenarios");
     let read = |file: std::io::Result<fs::DirEntry>| fs::read_to_string(file.expect("a scenario").path());
     let scenarios: Vec<String> = files.map(|file| read(file).expect("text")).collect();
