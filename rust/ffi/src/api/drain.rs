@@ -181,7 +181,7 @@ impl<'a> Drain<'a> {
         let Some(callback) = self.apply else {
             return Ok(());
         };
-        apply.struct_size = size_of::<PontoonApply>();
+        apply.struct_size = <PontoonApply as raw::Sized>::FIRST_SIZE; // a program may compare it with its own sizeof
         self.callback(|| {
             // SAFETY: the caller promised a callable function, and the view stays
             // valid until this drain takes the next one.
