@@ -75,6 +75,19 @@ impl Error {
             error: error.to_string(),
         }
     }
+
+    /// What ends an open store is not called damage: whoever is told of that takes the last
+    /// change for a refused one.
+    pub(crate) fn of_a_store_that_ends(self) -> Error {
+        match self {
+            Error::Damaged { file, offset, what } => Error::Io {
+                doing: "read",
+                file,
+                error: format!("it is corrupt at byte {offset}: {what}"),
+            },
+            other => other,
+        }
+    }
 }
 
 impl fmt::Display for Error {

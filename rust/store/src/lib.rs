@@ -157,7 +157,8 @@
 //! record, and is left out if the volume has no room for it.
 //!
 //! A file in which a read has failed is never reused. [`Store::retire_corrupt_files`] reports and removes it. While a
-//! group needs unreadable data, saves continue, but no later segment is released, so the log grows.
+//! group needs unreadable data, no later segment is released, so the log grows. Saves continue if the host calls
+//! that method.
 #![forbid(unsafe_code)]
 
 mod batch;

@@ -32,9 +32,10 @@ impl<F: Folder> Store<F> {
         let Some(segment) = self.last_worth_copying(&usage, gain) else {
             return Ok(());
         };
-        // `retire_corrupt_files` reports a failed read, and a snapshot can still replace the unreadable data.
-        let Ok(copy) = self.read_copy(segment) else {
-            return Ok(());
+        let copy = match self.read_copy(segment) {
+            // A snapshot may still replace the unreadable data. But the log must not grow unnoticed.
+            Err(_) if !is_urgent || self.is_corruption_watched => return Ok(()),
+            copy => copy?,
         };
         // A manifest was just written, so a report of no space is wrong. ext4 gives it to root, whose writes succeed.
         let free = self.free_bytes().filter(|&free| free > 0);

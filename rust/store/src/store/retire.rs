@@ -9,11 +9,15 @@ impl<F: Folder> Store<F> {
     /// copies what the groups need from these files and all older ones, about one segment in each call, if that
     /// fits on the volume. It does no I/O unless a read has failed.
     ///
+    /// Call it every few seconds. Until the first call, a save ends the store if unreadable data keeps much of
+    /// the log in use, because nothing else would report that.
+    ///
     /// # Errors
     /// The error of that read, as long as the store needs such a file. Call the method again after a pause. If
     /// the unreadable data itself is needed, its group must first take a snapshot that replaces it. A failed
     /// write ends the store, as in [`save`](Store::save).
     pub fn retire_corrupt_files(&mut self) -> Result<(), Error> {
+        self.is_corruption_watched = true;
         let corrupt = self.segments.iter().rfind(|segment| segment.is_corrupt());
         if let Some(segment) = corrupt.filter(|_| !self.is_read_only) {
             let _ = self.retire(segment.at.first); // the next call tries again

@@ -162,6 +162,7 @@ fn corrupt_file_is_reported_until_it_is_retired() {
 #[test]
 fn corrupt_entry_of_a_quiet_group_stops_no_save() {
     let mut log = Shared::new();
+    log.store.retire_corrupt_files().unwrap(); // this host watches for corruption
     log.append(QUIET, 300).unwrap();
     let file = log.disk.open("log-1").unwrap();
     file.write_at(250, &[0xff]).and_then(|()| file.sync()).unwrap();

@@ -2,7 +2,7 @@
 
 use pontoon_core::{HardState, Index, Persist, Restored};
 use pontoon_store::simulated::{Disk, Fate};
-use pontoon_store::{Batch, Error, Options, Store};
+use pontoon_store::{Batch, Error, File, Folder, Options, Store};
 
 use crate::kit::*;
 
@@ -56,6 +56,30 @@ fn a_sync_that_fails_while_opening_is_made_up_for() {
     let found = Model::of(&open(&disk).expect("the disk works again"), 1);
     disk.cut_power(|| Fate::Lost);
     assert_eq!(Model::of(&open(&disk).expect("nothing is damaged"), 1), found);
+}
+
+/// What a save reads again, to give up an old segment, is damaged by now.
+#[test]
+fn damage_that_a_save_finds_ends_the_store() {
+    let (disk, mut model) = (Disk::default(), Model::default());
+    let mut store = open(&disk).expect("an empty disk");
+    save(&mut store, &mut model, 2, &entries(1, 1, vec![entry(1, vec![9; 500])]));
+    disk.open("log-1")
+        .and_then(|file| file.write_at(300, &[1]))
+        .expect("it is there");
+    let mut batch = Batch::default();
+    let error = (1..400).find_map(|index| {
+        batch.persist(1, &entries(1, index, vec![entry(1, vec![1; 200])]), 0);
+        let error = store.save(&mut batch).err();
+        if index % 10 == 0 && error.is_none() {
+            batch.persist(1, &snapshot(1, index, vec![]), 0);
+            return store.save(&mut batch).err();
+        }
+        error
+    });
+    let error = error.expect("the old segment is given up");
+    assert!(matches!(error, Error::Io { .. }), "{error}");
+    assert_eq!(store.save(&mut batch), Err(error));
 }
 
 #[test]
