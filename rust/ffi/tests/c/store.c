@@ -89,6 +89,7 @@ static void refusals(const char *folder) {
     PontoonSave save = {1, NULL};
     PontoonEntry entry = {5, 1, 0, 0, {NULL, 0}};
 
+    CHECK_STATUS(PONTOON_ERR_OUT_OF_RANGE, pontoon_store_open_sized(folder, (16 << 20) + 1, &store, NULL, 0));
     CHECK_STATUS(PONTOON_ERR_NULL, pontoon_store_open(NULL, &store, NULL, 0));
     CHECK_STATUS(PONTOON_ERR_NULL, pontoon_store_open(folder, NULL, NULL, 0));
     CHECK_STATUS(PONTOON_ERR_STORAGE, pontoon_store_open("/dev/null/store", &store, error, sizeof error));
