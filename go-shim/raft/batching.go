@@ -34,20 +34,3 @@ func (r *replica) keepWindowOpen() bool {
 func (r *replica) expectsProposals() bool {
 	return r.applier.hasGroup || r.proposals.calls.Resuming() > 0
 }
-
-// awaitWindow is the batching window of the forwarder, which calls it without the lock. The applier has taken
-// the entries up to delivered. A command that left alone would get its own write on every server.
-func (f *forwarding) awaitWindow(delivered uint64) {
-	if !f.calls.IsCompleting(delivered) {
-		return
-	}
-	limit := time.NewTimer(windowMax)
-	defer limit.Stop()
-	for f.calls.IsCompleting(delivered) {
-		select {
-		case <-f.resumed:
-		case <-limit.C:
-			return
-		}
-	}
-}

@@ -8,9 +8,6 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
-	"time"
-
-	"pontoon.dev/go-shim/internal/forward"
 )
 
 func TestCallerMayChangeAQueuedCommandAfterItsContextEnds(t *testing.T) {
@@ -45,38 +42,4 @@ func TestCallerMayChangeAQueuedCommandAfterItsContextEnds(t *testing.T) {
 			t.Errorf("the applied commands begin with %.2x, want %.2x", applied[3:], proposed)
 		}
 	})
-}
-
-func TestForwarderWaitsForTheCallsThatAreBeingApplied(t *testing.T) {
-	for _, test := range []struct {
-		delivered       uint64
-		applyTime, want time.Duration
-	}{
-		{0, time.Millisecond, 0},
-		{2, time.Millisecond, 2 * time.Millisecond},
-		{3, time.Second, windowMax},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			n := &Node{replica: &replica{}}
-			f, began := &n.replica.forwarding, time.Now()
-			f.resumed = make(chan struct{}, 1)
-			for range 3 {
-				go n.awaitForwarded(context.Background(), f.calls.Add(nil))
-			}
-			batch, _ := f.calls.Take(forward.Message{Term: 1})
-			f.calls.Place(batch, []uint64{1, 2, 3}, nil)
-			waited := make(chan time.Duration)
-			go func() {
-				f.awaitWindow(test.delivered)
-				waited <- time.Since(began)
-			}()
-			for index := range uint64(3) {
-				time.Sleep(test.applyTime)
-				f.calls.Applied(index+1, 1, true, nil, nil)
-			}
-			if got := <-waited; got != test.want {
-				t.Errorf("%+v: the forwarder waited for %v", test, got)
-			}
-		})
-	}
 }

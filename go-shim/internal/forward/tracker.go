@@ -65,8 +65,7 @@ type Batch struct {
 // Tracker is the sender's side. The zero value is ready. Its methods may be called from any
 // goroutine, but only one may call Take.
 type Tracker struct {
-	count    atomic.Int64 // calls that are not settled
-	resuming atomic.Int64 // calls that are settled and whose Wait has not returned
+	count atomic.Int64 // calls that are not settled
 
 	mu      sync.Mutex
 	bytes   uint64
@@ -100,7 +99,7 @@ func (t *Tracker) Add(command []byte) *Call {
 	return c
 }
 
-// Wait returns the call's result, or the error of ctx. It must be called once for each call.
+// Wait returns the call's result, or the error of ctx.
 func (t *Tracker) Wait(ctx context.Context, c *Call) (any, error) {
 	select {
 	case <-c.done:
@@ -109,19 +108,7 @@ func (t *Tracker) Wait(ctx context.Context, c *Call) (any, error) {
 		defer t.mu.Unlock()
 		t.settle(c, nil, ctx.Err())
 	}
-	t.resuming.Add(-1)
 	return c.value, c.err
-}
-
-// IsResuming reports whether a call has its outcome, and its Wait has not returned yet.
-func (t *Tracker) IsResuming() bool { return t.resuming.Load() > 0 }
-
-// IsCompleting reports whether a call is resuming, or waits for an entry up to index delivered.
-func (t *Tracker) IsCompleting(delivered uint64) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	next := front(&t.placed)
-	return t.IsResuming() || (next != nil && next.Index <= delivered)
 }
 
 func (t *Tracker) settle(c *Call, value any, err error) {
@@ -134,7 +121,6 @@ func (t *Tracker) settle(c *Call, value any, err error) {
 	c.settled, c.command, c.value, c.err = true, nil, value, err
 	t.bytes -= c.size
 	t.count.Add(-1)
-	t.resuming.Add(1)
 	close(c.done)
 }
 
