@@ -15,8 +15,9 @@ type spaceState struct {
 	segmentBytes        uint64
 	growsWithState      bool
 
-	log  space.Volume
-	plan space.Plan
+	log      space.Volume
+	measured space.Pair // by the latest check of both volumes
+	plan     space.Plan
 	// awaitsSweep is true from a new snapshot until the volumes are measured without the previous file. Meanwhile
 	// the plan sees too little room, and would make the next snapshot due early.
 	awaitsSweep bool
@@ -41,10 +42,27 @@ func (n *Node) initSpace() {
 // measure measures both volumes. The caller does not hold mu.
 func (n *Node) measure() space.Facts {
 	s, reserveMax := &n.replica.space, n.replica.logReserveMax()
-	return space.Facts{
-		Log: space.Measure(s.logDir, reserveMax), Snapshots: space.Measure(s.snapshotDir, reserveMax),
-		TransferNeedsEntries: n.storage.Log != nil && n.storage.Log.IsProtected(),
-	}
+	snapshots := space.Measure(s.snapshotDir, reserveMax) // first, because it may take long
+	volumes := space.Pair{Log: space.Measure(s.logDir, reserveMax), Snapshots: snapshots}
+	n.mu.Lock()
+	s.measured = volumes
+	n.mu.Unlock()
+	return n.factsOf(volumes)
+}
+
+// measureLog is measure for the writer. It does not touch the snapshots' volume, which may hang while the log works.
+func (n *Node) measureLog() space.Facts {
+	s := &n.replica.space
+	log := space.Measure(s.logDir, n.replica.logReserveMax())
+	n.mu.Lock()
+	volumes := s.measured.WithLog(log)
+	n.mu.Unlock()
+	return n.factsOf(volumes)
+}
+
+func (n *Node) factsOf(volumes space.Pair) space.Facts {
+	isProtected := n.storage.Log != nil && n.storage.Log.IsProtected()
+	return space.Facts{Log: volumes.Log, Snapshots: volumes.Snapshots, TransferNeedsEntries: isProtected}
 }
 
 // planSpace completes a measurement, and returns the plan for it.
@@ -155,14 +173,14 @@ func (n *Node) freeSpace(fileWants uint64) {
 	if needsSweep && n.files != nil {
 		n.sweep()
 	}
-	n.freeLogSpace(fileWants, 0)
+	n.freeLogSpace(n.measure, fileWants, 0)
 }
 
 // freeLogSpace discards the kept entries if the plan says so, before a write of logWants bytes to the log. The
 // core learns of the loss when it loads them.
-func (n *Node) freeLogSpace(fileWants, logWants uint64) {
+func (n *Node) freeLogSpace(measure func() space.Facts, fileWants, logWants uint64) {
 	n.protectEntries()
-	facts := n.measure()
+	facts := measure()
 	facts.FileWants, facts.Log = fileWants, facts.Log.After(logWants)
 	var plan space.Plan
 	_ = n.locked(func(r *replica) error { plan = r.planSpace(facts); return nil }) // a stopped node discards nothing
@@ -203,7 +221,7 @@ func (n *Node) checkSpaceFor(change *Change) {
 	n.uncheckedBytes += bytes
 	if n.uncheckedBytes >= n.replica.space.segmentBytes/checksPerSegment {
 		n.uncheckedBytes = 0
-		n.freeLogSpace(0, bytes)
+		n.freeLogSpace(n.measureLog, 0, bytes)
 	}
 }
 

@@ -232,3 +232,30 @@ func TestSnapshotDoesNotMakeTheNextOneDue(t *testing.T) {
 		}
 	})
 }
+
+// hungVolume does not report its space until the channel is closed, like an unreachable network file system.
+type hungVolume struct {
+	volume.Volume
+	returns chan struct{}
+}
+
+func (v hungVolume) Space(dir string) (free, total int64, err error) {
+	<-v.returns
+	return v.Volume.Space(dir)
+}
+
+func TestHungSnapshotVolumeDoesNotStopTheLog(t *testing.T) {
+	runTiny(t, bulkOptions{}, func(c *bulk) {
+		leader, _, _ := c.roles()
+		hung := hungVolume{c.disks[leader], make(chan struct{})}
+		defer volume.Mount(c.dirs[leader], hung)()
+		defer close(hung.returns)
+		for range 20 { // the writer measures before each, and no snapshot is due
+			ctx, cancel := context.WithTimeout(c.Context(), time.Second)
+			_, err := c.Nodes[leader].Propose(ctx, make([]byte, 1<<10))
+			cancel()
+			c.must(err)
+			time.Sleep(time.Second)
+		}
+	})
+}

@@ -30,6 +30,19 @@ func Measure(dir string, reserveMax uint64) Volume {
 	return Volume{Free: uint64(max(free, 0)), Total: uint64(total), Reserve: min(uint64(total)/10, reserveMax)}
 }
 
+// Pair is one measurement of both volumes of a node.
+type Pair struct{ Log, Snapshots Volume }
+
+// WithLog returns the pair after a later measurement of the log's volume alone. Volumes of the same size may be
+// the same volume, so the snapshots' free space then changes as the log's has.
+func (p Pair) WithLog(log Volume) Pair {
+	if log.Total > 0 && log.Total == p.Log.Total && log.Total == p.Snapshots.Total {
+		p.Snapshots.Free = min(minus(p.Snapshots.Free+log.Free, p.Log.Free), log.Total)
+	}
+	p.Log = log
+	return p
+}
+
 // IsShort reports whether less than the reserve is free.
 func (v Volume) IsShort() bool { return v.Free < v.Reserve }
 
