@@ -14,7 +14,8 @@ const windowMax = 5 * time.Millisecond
 // keepWindowOpen opens or closes the batching window and reports whether it is open.
 func (r *replica) keepWindowOpen() bool {
 	p := &r.proposals
-	if !r.writer.isUrgent && (r.writer.hasWork || len(p.queue.calls) > 0) && r.expectsProposals() {
+	mayWait := !r.writer.isUrgent && !p.gate.HasQueue() // no further command can join while some wait at the gate
+	if mayWait && (r.writer.hasWork || len(p.queue.calls) > 0) && r.expectsProposals() {
 		if p.window != 0 {
 			return true
 		}

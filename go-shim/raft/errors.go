@@ -26,7 +26,8 @@ var (
 	ErrNotLeader = errors.New("raft: not the leader")
 	// ErrOverloaded is returned for a command if the commands that are accepted but not yet applied
 	// have reached Config.MaxBacklogBytes. At the log's limit (see Config.SnapshotBytes), Start returns
-	// it, and Propose if its context ends. The command was not appended. Retry after a pause.
+	// it. Propose returns it if its context ends while it waits for room in the log, or for its turn to
+	// enter it. The command was not appended. Retry after a pause.
 	ErrOverloaded = errors.New("raft: too many commands are pending")
 	// ErrSuperseded: another entry was committed at the command's index. The
 	// command was not and will not be committed.

@@ -55,6 +55,8 @@ func (q *proposalQueue) push(command []byte, call *pending.Call) {
 	q.hasLong = q.hasLong || len(command) >= longCommand
 }
 
+func (q *proposalQueue) backlogBytes() uint64 { return backlogBytes(len(q.calls), q.bytes) }
+
 func (q *proposalQueue) reset() {
 	clear(q.commands)
 	clear(q.calls)

@@ -26,10 +26,16 @@ type Counters struct {
 	// Snapshots counts the snapshot files that this node wrote, and SnapshotFailures the attempts
 	// that failed.
 	Snapshots, SnapshotFailures uint64
-	// Overloaded counts how often a command was rejected, or had to wait, at one of the limits.
+	// Overloaded counts how often a command found the backlog or the log at its limit. Such a command may
+	// have waited and then succeeded. Rejected and Waited tell the two apart.
 	Overloaded uint64
 	// LeaderChanges counts the LeaderChanged events.
 	LeaderChanges uint64
+	// Rejected counts the commands for which a call on this server returned ErrOverloaded.
+	Rejected uint64
+	// Waited counts how often a command had to wait before it could enter the log, either for earlier commands
+	// to be saved and sent, or because the log was at its limit. The first is normal in a burst.
+	Waited uint64
 }
 
 // Stats are a node's metrics.
@@ -86,7 +92,7 @@ func (n *Node) Stats() Stats {
 	stats := Stats{
 		State:             r.publicState(),
 		Counters:          r.counters,
-		Proposals:         r.proposals.calls.Len() + len(r.proposals.queue.calls) + r.forwarding.calls.Len(),
+		Proposals:         r.proposals.gate.Commands() + r.proposals.calls.Len() + len(r.proposals.queue.calls) + r.forwarding.calls.Len(),
 		Handling:          len(r.requests.waiting),
 		Saving:            r.savingFor(),
 		Applying:          r.applyingFor(),

@@ -69,7 +69,8 @@ func (r *replica) nextTick() uint64 {
 // deadline, and then cost no timer operation.
 func (r *replica) arm() {
 	t := &r.timer
-	next := min(r.nextTick(), r.proposals.window.at(), r.early.alarm.at(), r.reads.retry.at(), r.snapshots.retry.at(), r.health.check.at(), r.health.followUp.at())
+	next := min(r.nextTick(), r.proposals.window.at(), r.early.alarm.at(), r.early.more.at(),
+		r.reads.retry.at(), r.snapshots.retry.at(), r.health.check.at(), r.health.followUp.at())
 	if next >= t.armed || r.err != nil {
 		return
 	}

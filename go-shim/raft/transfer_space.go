@@ -68,7 +68,7 @@ func (r *replica) isPaced() (mustWait bool) {
 
 func (r *replica) holdsCommands(t *transfer) bool {
 	p, sent := &r.proposals, t.sent.Load()
-	written := p.backlog.total + p.bytes() - p.backlog.bytes // with the queue
+	written := p.backlog.total + p.queue.backlogBytes()
 	if t.isInstalled || t.isTooSlow || t.pace.Allows(r.space.log, t.size-min(sent, t.size), written) {
 		t.heldSince = 0
 		return false

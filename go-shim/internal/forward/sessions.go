@@ -31,11 +31,20 @@ func (s *Sessions) Open() uint64 {
 // IsIssued reports whether Open has returned this number.
 func (s *Sessions) IsIssued(session uint64) bool { return s.base < session && session <= s.last }
 
+// IsNew reports whether Once would execute a batch.
+func (s *Sessions) IsNew(request *Message) bool {
+	latest := s.latest[laneOf(request)]
+	isLater := request.Session > latest.session || (request.Session == latest.session && request.Sequence > latest.sequence)
+	return s.IsIssued(request.Session) && isLater
+}
+
+func laneOf(request *Message) lane { return lane{request.From, request.Sequence % Lanes} }
+
 // Once calls execute for the first copy of a batch, and returns that reply for every copy. A
 // rejection is kept too, or else a late copy could append commands whose callers were told otherwise.
 // A batch that its sender has replaced by a later one on the same lane is not executed.
 func (s *Sessions) Once(request *Message, execute func() Message) Message {
-	at := lane{request.From, request.Sequence % Lanes}
+	at := laneOf(request)
 	latest := s.latest[at]
 	isSameSession := request.Session == latest.session
 	switch {
