@@ -144,12 +144,28 @@ func (r *replica) isReplaying() bool {
 // isLogDueForSnapshot reports whether the log is long enough for a snapshot. One during a replay would write the
 // whole state to discard a few entries, so it waits, unless new entries lack room in the log or on the volume.
 func (r *replica) isLogDueForSnapshot() bool {
-	lacksRoom := r.requests.hasRejectedEntries || r.space.plan.IsTight
 	mayBeEarly := r.space.awaitsSweep && r.state.LogBytes < r.snapshotBytes // a slow check must not fill the log
-	if mayBeEarly || (r.isReplaying() && !lacksRoom) {
+	if mayBeEarly || (r.isReplaying() && !r.lacksRoom()) {
 		return false
 	}
-	return r.state.LogBytes >= r.space.plan.SnapshotAt
+	return r.hasReachedTrigger()
+}
+
+func (r *replica) lacksRoom() bool { return r.requests.hasRejectedEntries || r.space.plan.IsTight }
+
+// hasReachedTrigger reports whether a snapshot or a checkpoint would free enough of the log. It frees only applied
+// entries, so the others do not count, unless the server needs any room that it can get.
+func (r *replica) hasReachedTrigger() bool {
+	switch trigger := r.space.plan.SnapshotAt; {
+	case r.state.LogBytes < trigger:
+		return false
+	case r.applier.applied >= r.state.LastIndex:
+		return true
+	case r.lacksRoom(), r.state.LogBytes >= r.logLimit():
+		return true
+	default:
+		return r.snapshots.appliedBytes >= trigger
+	}
 }
 
 // freeSpace discards what the plan gives up. Files go first, because the kept entries may then stay.
