@@ -28,8 +28,10 @@ type command struct {
 // maxClient is the largest number of a client: it shares a varint with the kind.
 const maxClient = 1<<62 - 1
 
-func (c command) encode() []byte {
-	b := make([]byte, 0, 2*binary.MaxVarintLen64+len(c.body))
+// headBytesMax is the most that precedes the body.
+const headBytesMax = 2 * binary.MaxVarintLen64
+
+func (c command) appendHead(b []byte) []byte {
 	b = binary.AppendUvarint(b, c.client<<2|uint64(c.kind))
 	switch c.kind {
 	case once:
@@ -37,7 +39,14 @@ func (c command) encode() []byte {
 	case open:
 		b = binary.AppendUvarint(b, c.limit)
 	}
-	return append(b, c.body...)
+	return b
+}
+
+// size returns the length of encode's result.
+func (c command) size() int { return len(c.appendHead(make([]byte, 0, headBytesMax))) + len(c.body) }
+
+func (c command) encode() []byte {
+	return append(c.appendHead(make([]byte, 0, headBytesMax+len(c.body))), c.body...)
 }
 
 // decode is encode's inverse. The body is a part of b.
