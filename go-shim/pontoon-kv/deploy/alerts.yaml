@@ -90,7 +90,9 @@ groups:
         expr: increase(pontoon_raft_overloaded_total[5m]) > 0
         annotations:
           description: >-
-            The server has rejected commands.
+            The server has rejected commands, because too many were pending or they could not enter the log in time.
+            Commands that only wait do not count, except up to release 0.1.9. Reduce the writes, or check the
+            disks and the network.
       - alert: PontoonSnapshotFailed
         expr: increase(pontoon_raft_snapshot_failures_total[30m]) > 0
         annotations:
