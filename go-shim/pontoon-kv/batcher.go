@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"runtime"
 	"sync"
 	"time"
@@ -13,15 +12,15 @@ const (
 	togetherBytes = 64 << 10
 	// togetherPause is the longest that a round waits for the one before, and then for clients.
 	togetherPause = 5 * time.Millisecond
-	// togetherMany is how many commands a round had if it is worthwhile to wait for the next ones
-	// of its clients. What a round costs, three syncs above all, is shared by its commands.
+	// togetherMany is the number of commands in a round from which the next round waits for the same
+	// clients. Each round costs a sync on every server, so larger rounds are cheaper for each command.
 	togetherMany = 4
 )
 
 // together lets clients share the way to a majority and back: while a round is under way, their
 // commands gather for the next one.
 type together struct {
-	do func(ctx context.Context, group [][][]byte) ([]reply, error)
+	do func(group [][][]byte) ([]reply, error)
 
 	mu     sync.Mutex
 	next   *round          // which others may join; nil if there is none
@@ -96,9 +95,7 @@ func (t *together) run(r *round) {
 	}
 	t.latest = r.done
 	t.mu.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	r.replies, r.err = t.do(ctx, r.group)
+	r.replies, r.err = t.do(r.group)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.latest == r.done {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"sync"
 	"testing"
@@ -14,7 +13,7 @@ import (
 func TestClientsShareRounds(t *testing.T) {
 	var mu sync.Mutex
 	rounds, begun, hangs := 0, make(chan struct{}), make(chan struct{})
-	shared := together{do: func(_ context.Context, group [][][]byte) (replies []reply, err error) {
+	shared := together{do: func(group [][][]byte) (replies []reply, err error) {
 		mu.Lock()
 		rounds++
 		isFirst := rounds == 1
@@ -62,7 +61,7 @@ func TestRoundsWaitForClientsThatComeBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const clients, commands = 16, 50
 		rounds := 0
-		shared := together{do: func(_ context.Context, group [][][]byte) ([]reply, error) {
+		shared := together{do: func(group [][][]byte) ([]reply, error) {
 			rounds++
 			time.Sleep(2 * time.Millisecond)
 			return make([]reply, len(group)), nil

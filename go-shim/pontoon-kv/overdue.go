@@ -23,6 +23,11 @@ func (c *connection) execute(group [][][]byte) (replies []reply, err error) {
 		}
 		c.raw.isRestOverdue = false
 	}
+	// A leader without a majority steps down long before the timeout, which ends its writes. Reading ahead
+	// would only cost memory, for each connection of a burst.
+	if hasWrite(group) && c.server.isSettledLeader() {
+		return c.server.execute(group)
+	}
 	c.raw.markOverdueAfter(func() { replies, err = c.server.execute(group) })
 	return replies, err
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"bytes"
-	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -105,7 +104,7 @@ func TestPipelineExceedsTheMemoryLimitByAtMostOneBuffer(t *testing.T) {
 
 func TestOnlyClientDoesNotWaitForItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		shared := together{do: func(_ context.Context, group [][][]byte) ([]reply, error) {
+		shared := together{do: func(group [][][]byte) ([]reply, error) {
 			time.Sleep(time.Millisecond)
 			return make([]reply, len(group)), nil
 		}}

@@ -43,7 +43,7 @@ type watchQueue struct {
 
 // executeWatched executes commands unless a watched key has changed or this server no longer leads.
 func (s *server) executeWatched(group [][][]byte, w *watch) (replies []reply, ok bool, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := s.progress.untilStalled()
 	defer cancel()
 	// Read lets a leader without a majority abort the transaction, instead of leaving its outcome unknown.
 	if s.checkLeader() != nil || s.node.Read(ctx) != nil {
@@ -109,7 +109,7 @@ func (s *server) commitBatch(index uint64) {
 	if len(b.writes) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := s.progress.untilStalled()
 	defer cancel()
 	result, err := s.propose(ctx, b.guard, b.group, func() error { return s.queue.markProposed(b.writes) })
 	if !errors.Is(err, errWithdrawn) {
