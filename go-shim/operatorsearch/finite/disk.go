@@ -109,6 +109,7 @@ func (d *disk) CheckFiles() error {
 // Save implements raft.Storage.
 func (d *disk) Save(change *raft.Change) error {
 	w := d.host.world
+	d.awaitSlowDisk(change)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	index, sizes := d.snapshotIndex, d.entryBytes

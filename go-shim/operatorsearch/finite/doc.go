@@ -15,7 +15,7 @@
 //  1. Progress. When the faults have ended, every member catches up within a few times what the work
 //     takes. A server runs one download at a time and gives none up without a fault. A snapshot file and
 //     a forwarded command are sent about once. A server stops only if its log has filled a disk that was
-//     made too small, or if its files have vanished.
+//     made too small, or if its files have vanished. A burst on slow disks causes no election and no unknown outcome.
 //  2. Bounds. The log, the number of files and a leader's entries in memory stay within the bounds that
 //     package raft states. No file takes the last sixteenth of the log's reserve, stays without a need, or
 //     replaces the log before it is durable. A DurableFSM writes no snapshot that nothing waits for.

@@ -34,6 +34,7 @@ type world struct {
 	lastID    atomic.Uint64  // of a command
 
 	isTransferring atomic.Bool // the operator has named the next leader
+	areDisksSlow   atomic.Bool // during a burst
 
 	mu           sync.Mutex
 	acknowledged uint64    // the highest index
