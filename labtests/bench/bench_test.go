@@ -29,6 +29,7 @@ func TestBadArgumentsAreRejected(t *testing.T) {
 		"-duration 0s service":               "-duration",
 		"-keys 5000001 service":              "-keys",
 		"-behind 0 service":                  "-behind",
+		"-burst 0 service":                   "-burst",
 		"-keys 5,5 service":                  "-keys",
 		"-only ( service":                    "-only",
 		"-systems redis,redis service":       "twice",
@@ -145,6 +146,20 @@ func TestFollowerAndSizeRowsRunOnRealServers(t *testing.T) {
 	}{{0, relativeRate.Key}, {0, "ops_per_s"}, {1, "ops_per_s"}} {
 		if row := d.Sections[section].Rows[0]; row.Cells[want.system].Values[want.key] <= 0 {
 			t.Errorf("%s lacks %s: %+v", row.Name, want.key, row.Cells)
+		}
+	}
+}
+
+func TestSlowRowsAreSlowedOnRealServers(t *testing.T) {
+	o := mustParse(t, "-systems pontoon -only apply1ms|^burst -burst 4 -repeats 1 -duration 50ms service")
+	d, err := measure(t.Context(), o, io.Discard)
+	if err != nil || len(d.Failures()) > 0 {
+		t.Fatal(err, d.Failures())
+	}
+	for section, ceiling := range []float64{1000, 60} {
+		row := d.Sections[section].Rows[0]
+		if rate := row.Cells[0].Values["ops_per_s"]; rate <= 0 || rate > ceiling {
+			t.Errorf("%s has %v writes per second, and its ceiling is %v", row.Name, rate, ceiling)
 		}
 	}
 }

@@ -46,6 +46,7 @@ type options struct {
 	behindMB, catchUpMegabits int
 	// The row with a long log.
 	logMiB, logValueBytes int
+	burstClients          int
 	files                 benchreport.Files
 }
 
@@ -80,6 +81,7 @@ func parse(args []string) (*options, error) {
 	flags.IntVar(&o.catchUpMegabits, "catchup-mbit", 1000, "megabits per second of the links in the catchup row")
 	flags.IntVar(&o.logMiB, "log-mib", 640, "MiB of values that the row with a long log writes")
 	flags.IntVar(&o.logValueBytes, "log-value", 16<<10, "bytes of each value in that row")
+	flags.IntVar(&o.burstClients, "burst", 200, "clients in the burst row, each of which writes 1 MiB")
 	flags.StringVar(&o.profiles, "cpuprofile", "", "write CPU profiles of each row to this directory (not for pontoon-kv, etcd and redis)")
 	o.files.AddFlags(flags)
 	if err := flags.Parse(args); err != nil {
@@ -101,6 +103,8 @@ func parse(args []string) (*options, error) {
 		return nil, errors.New("-behind and -catchup-mbit must be at least 1")
 	case o.logMiB < 1 || o.logValueBytes < 1:
 		return nil, errors.New("-log-mib and -log-value must be at least 1")
+	case o.burstClients < 1:
+		return nil, errors.New("-burst must be at least 1")
 	case o.duration < 10*time.Millisecond:
 		return nil, fmt.Errorf("-duration %v: must be at least 10ms", o.duration)
 	case len(slices.Compact(slices.Sorted(slices.Values(o.systems)))) < len(o.systems):

@@ -15,6 +15,8 @@ import (
 	"github.com/lni/dragonboat/v4/config"
 	"github.com/lni/dragonboat/v4/logger"
 	"github.com/lni/dragonboat/v4/plugin/tan"
+	"github.com/lni/dragonboat/v4/raftio"
+	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/lni/dragonboat/v4/statemachine"
 
 	"pontoon.dev/bench/servers/kv"
@@ -40,6 +42,12 @@ func start(o *kv.Options) ([]kv.Group, error) {
 	if *useTan {
 		hostConfig.Expert.LogDBFactory = tan.Factory
 	}
+	if o.DiskMB > 0 {
+		if !*useTan {
+			return nil, errors.New("-disk-mb needs -tan")
+		}
+		hostConfig.Expert.LogDBFactory = slowFactory{tan.Factory, o}
+	}
 	host, err := dragonboat.NewNodeHost(hostConfig)
 	if err != nil {
 		return nil, err
@@ -61,6 +69,32 @@ func start(o *kv.Options) ([]kv.Group, error) {
 		groups = append(groups, &group{host: host, session: host.GetNoOPSession(shard.ShardID), server: o.ID})
 	}
 	return groups, nil
+}
+
+type slowFactory struct {
+	config.LogDBFactory
+	options *kv.Options
+}
+
+func (f slowFactory) Create(host config.NodeHostConfig, callback config.LogDBCallback, dirs, walDirs []string) (raftio.ILogDB, error) {
+	log, err := f.LogDBFactory.Create(host, callback, dirs, walDirs)
+	return slowLog{log, f.options}, err
+}
+
+type slowLog struct {
+	raftio.ILogDB
+	options *kv.Options
+}
+
+func (l slowLog) SaveRaftState(updates []raftpb.Update, worker uint64) error {
+	bytes := 0
+	for _, update := range updates {
+		for _, entry := range update.EntriesToSave {
+			bytes += len(entry.Cmd)
+		}
+	}
+	l.options.AwaitSlowDisk(bytes)
+	return l.ILogDB.SaveRaftState(updates, worker)
 }
 
 // group implements kv.Group.

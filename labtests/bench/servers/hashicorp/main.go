@@ -40,7 +40,7 @@ func start(o *kv.Options) ([]kv.Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	cached, err := raft.NewLogCache(8192, logs)
+	cached, err := raft.NewLogCache(8192, withSpeed(logs, o))
 	if err != nil {
 		return nil, err
 	}
@@ -61,6 +61,27 @@ func start(o *kv.Options) ([]kv.Group, error) {
 		return nil, err
 	}
 	return []kv.Group{g}, nil
+}
+
+func withSpeed(logs *wal.WAL, o *kv.Options) raft.LogStore {
+	if o.DiskMB == 0 {
+		return logs
+	}
+	return slowLog{logs, o}
+}
+
+type slowLog struct {
+	*wal.WAL
+	options *kv.Options
+}
+
+func (l slowLog) StoreLogs(entries []*raft.Log) error {
+	bytes := 0
+	for _, entry := range entries {
+		bytes += len(entry.Data)
+	}
+	l.options.AwaitSlowDisk(bytes)
+	return l.WAL.StoreLogs(entries)
 }
 
 // group implements kv.Group and raft.BatchingFSM.

@@ -23,6 +23,7 @@ type Options struct {
 	Heartbeat, Election time.Duration
 	DownAfter           time.Duration // only Pontoon has this setting
 	Forward             bool
+	DiskMB              int // see AwaitSlowDisk
 }
 
 // Main parses the flags, starts the groups and serves clients. It exits on any error.
@@ -39,6 +40,8 @@ func Main(start func(*Options) ([]Group, error)) {
 	flag.DurationVar(&o.Election, "election", time.Second, "shortest election timeout")
 	flag.BoolVar(&o.Forward, "forward", false, "Pontoon's Config.ForwardProposals")
 	flag.DurationVar(&o.DownAfter, "down-after", 0, "silence after which Pontoon reports a server as down")
+	flag.IntVar(&o.DiskMB, "disk-mb", 0, "slow the log down to this many megabytes per second, and 10 ms for each write")
+	flag.DurationVar(&applyTime, "apply-time", 0, "time that the state machine takes for each command")
 	flag.Parse()
 	o.Peers = strings.FieldsFunc(*peers, func(r rune) bool { return r == ',' })
 	if o.ID < 1 || o.ID > uint64(len(o.Peers)) || o.Data == "" || o.Groups < 1 || o.Heartbeat < time.Millisecond {
