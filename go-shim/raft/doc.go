@@ -41,8 +41,8 @@
 //
 // Health reports whether a node can serve, Stats has its metrics, and Subscribe reports changes of
 // leadership and membership. A membership change is rejected if no majority would be reachable
-// after it. A leader that cannot commit or apply commands as fast as they arrive returns
-// ErrOverloaded. Shutdown transfers leadership and then closes the node.
+// after it. If a leader cannot commit or apply commands as fast as they arrive, calls wait, and at
+// Config.MaxBacklogBytes they get ErrOverloaded. Shutdown transfers leadership and then closes the node.
 //
 // # Errors
 //
