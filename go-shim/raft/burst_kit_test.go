@@ -65,7 +65,7 @@ func numbered(number, size int) []byte {
 	return command
 }
 
-// burst is a cluster with default timeouts whose disks have a rate. Its servers forward commands.
+// burst is a cluster whose disks have a rate. Its servers forward commands.
 type burst struct {
 	*rafttest.Cluster
 	leader *raft.Node

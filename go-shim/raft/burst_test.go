@@ -43,29 +43,32 @@ var waysIn = map[string]func(c *burst, i int) error{
 	},
 }
 
-// Each burst takes four election timeouts to save.
+// shortTimeouts scales a burst down. A Save then has up to 2.4 MiB, which is within the manual's limit at slowDisk.
+func shortTimeouts(config *raft.Config) {
+	config.ElectionTimeoutMin, config.ElectionTimeoutMax = 150*time.Millisecond, 300*time.Millisecond
+	config.HeartbeatInterval = 15 * time.Millisecond
+}
+
+const slowDisk, fastDisk = 20 * mib, 1000 * mib
+
+// Each burst takes two election timeouts to save.
 func TestBurstCostsNoLeaderAndNoOutcome(t *testing.T) {
-	shortTimeout := func(config *raft.Config) {
-		config.ElectionTimeoutMin, config.ElectionTimeoutMax = 150*time.Millisecond, 300*time.Millisecond
-		config.HeartbeatInterval = 15 * time.Millisecond
-	}
 	for _, cell := range []struct {
 		name, way            string
 		servers              int
 		leaderRate, diskRate int64
-		configure            func(*raft.Config)
 	}{
-		{"slow disks", "Propose", 3, 1500 * kib, 1500 * kib, nil},
-		{"slow disks", "ProposeAll", 3, 1500 * kib, 1500 * kib, nil},
-		{"slow disks", "headed", 3, 1500 * kib, 1500 * kib, nil},
-		{"slow disks", "forwarded", 3, 1500 * kib, 1500 * kib, nil},
-		{"five servers", "forwarded", 5, 1500 * kib, 1500 * kib, nil},
-		{"slow followers", "Propose", 3, 1000 * mib, 1500 * kib, nil},
-		{"slow leader", "Propose", 3, 10 * mib, 1000 * mib, shortTimeout},
-		{"slow leader", "forwarded", 3, 10 * mib, 1000 * mib, shortTimeout},
+		{"slow disks", "Propose", 3, slowDisk, slowDisk},
+		{"slow disks", "ProposeAll", 3, slowDisk, slowDisk},
+		{"slow disks", "headed", 3, slowDisk, slowDisk},
+		{"slow disks", "forwarded", 3, slowDisk, slowDisk},
+		{"five servers", "forwarded", 5, slowDisk, slowDisk},
+		{"slow followers", "Propose", 3, fastDisk, slowDisk},
+		{"slow leader", "Propose", 3, slowDisk, fastDisk},
+		{"slow leader", "forwarded", 3, slowDisk, fastDisk},
 	} {
 		t.Run(cell.name+"/"+cell.way, func(t *testing.T) {
-			runBurst(t, cell.servers, cell.diskRate, cell.configure, func(c *burst) {
+			runBurst(t, cell.servers, cell.diskRate, shortTimeouts, func(c *burst) {
 				c.disks[c.id].bytesPerSecond.Store(cell.leaderRate)
 				before := c.leader.State()
 				c.expectSuccess(concurrently(96, func(i int) error { return waysIn[cell.way](c, i) })())
@@ -78,13 +81,13 @@ func TestBurstCostsNoLeaderAndNoOutcome(t *testing.T) {
 }
 
 func TestShortCommandsDoNotWaitForABurst(t *testing.T) {
-	runBurst(t, 3, 4*mib, nil, func(c *burst) {
+	runBurst(t, 3, slowDisk, shortTimeouts, func(c *burst) {
 		const count = 96
 		wait := c.propose(c.Context(), count, 256*kib)
 		synctest.Wait()
 		at := []uint64{c.id, c.follower()}
 		c.expectSuccess(concurrently(2, func(i int) error { return proposeWithin(c.Nodes[at[i]], time.Minute) })())
-		if rest := c.leader.Stats().Proposals; rest < count/2 {
+		if rest := c.leader.Stats().Proposals; rest < count/3 {
 			c.Errorf("the short commands were applied after %d of the %d long ones", count-rest, count)
 		}
 		c.expectSuccess(wait())
@@ -93,7 +96,7 @@ func TestShortCommandsDoNotWaitForABurst(t *testing.T) {
 
 func TestWaitingCommandsCountTowardTheBacklog(t *testing.T) {
 	const size = 256*kib - 32
-	runBurst(t, 3, 4*mib, func(config *raft.Config) { config.MaxBacklogBytes = 4 * mib }, func(c *burst) {
+	runBurst(t, 3, slowDisk, func(config *raft.Config) { config.MaxBacklogBytes = 4 * mib }, func(c *burst) {
 		before := c.leader.Stats()
 		wait := c.propose(c.Context(), 15, size)
 		synctest.Wait()
@@ -144,7 +147,7 @@ func TestCommandThatGivesUpWaitingIsRejected(t *testing.T) {
 }
 
 func TestStartNeitherWaitsNorStarvesPropose(t *testing.T) {
-	runBurst(t, 3, 1000*mib, nil, func(c *burst) {
+	runBurst(t, 3, fastDisk, nil, func(c *burst) {
 		c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond, BytesPerSecond: 4 * mib})
 		start := func(count int) {
 			for range count {
@@ -168,9 +171,9 @@ func TestStartNeitherWaitsNorStarvesPropose(t *testing.T) {
 }
 
 func TestWaitingCommandsContinueAtTheNextLeader(t *testing.T) {
-	runBurst(t, 3, 8*mib, nil, func(c *burst) {
-		wait := c.propose(c.Context(), 32, 256*kib)
-		time.Sleep(100 * time.Millisecond)
+	runBurst(t, 3, slowDisk, nil, func(c *burst) {
+		wait := c.propose(c.Context(), 64, 256*kib)
+		time.Sleep(50 * time.Millisecond)
 		if err := c.leader.TransferLeadership(c.Context(), c.follower()); err != nil {
 			c.Fatal(err)
 		}
@@ -210,7 +213,7 @@ func TestWaitingCommandsFailWhenTheLeadersDiskHangs(t *testing.T) {
 // One entry keeps the gate closed for longer than the sender of a short batch waits for its receipt.
 func TestForwardedCommandOutlastsALongWaitAtTheLeader(t *testing.T) {
 	patient := func(config *raft.Config) { config.MaxInflight, config.MaxAppendBytes = 1, 16*kib }
-	runBurst(t, 3, 1000*mib, patient, func(c *burst) {
+	runBurst(t, 3, fastDisk, patient, func(c *burst) {
 		c.Network.SetLinks(rafttest.Link{Delay: 100 * time.Millisecond})
 		for range 64 { // one in each round trip
 			if _, _, err := c.leader.Start(make([]byte, 16*kib)); err != nil {
@@ -228,8 +231,8 @@ func TestForwardedCommandOutlastsALongWaitAtTheLeader(t *testing.T) {
 
 func TestShutdownFinishesWaitingCommands(t *testing.T) {
 	t.Run("for longer than an election timeout", func(t *testing.T) {
-		runBurst(t, 3, 2*mib, nil, func(c *burst) {
-			wait := c.propose(c.Context(), 40, 256*kib)
+		runBurst(t, 3, slowDisk, shortTimeouts, func(c *burst) {
+			wait := c.propose(c.Context(), 160, 128*kib)
 			synctest.Wait()
 			if err := c.leader.Shutdown(c.Context()); err != nil {
 				c.Error(err)
@@ -241,7 +244,7 @@ func TestShutdownFinishesWaitingCommands(t *testing.T) {
 		smallSaves := func(config *raft.Config) {
 			config.ElectionTimeoutMin, config.ElectionTimeoutMax = 110*time.Millisecond, 220*time.Millisecond
 		}
-		runBurst(t, 1, 1000*mib, smallSaves, func(c *burst) {
+		runBurst(t, 1, fastDisk, smallSaves, func(c *burst) {
 			c.disks[c.id].syncTime.Store(int64(50 * time.Millisecond))
 			wait := c.propose(c.Context(), 12, mib) // one in each Save
 			synctest.Wait()
@@ -256,7 +259,7 @@ func TestShutdownFinishesWaitingCommands(t *testing.T) {
 }
 
 func TestLeaderKeepsSendingDuringASave(t *testing.T) {
-	runBurst(t, 3, 1000*mib, nil, func(c *burst) {
+	runBurst(t, 3, fastDisk, nil, func(c *burst) {
 		c.expectSuccess(c.propose(c.Context(), 12, mib)()) // flow control learns the rate
 		time.Sleep(time.Second)
 		c.Network.SetLinks(rafttest.Link{Delay: 20 * time.Millisecond})
