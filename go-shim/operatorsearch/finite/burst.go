@@ -2,6 +2,7 @@ package finite
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -30,21 +31,26 @@ func (w *world) burst(s search.Step) {
 	w.areDisksSlow.Store(true)
 	defer w.areDisksSlow.Store(false)
 	var calls sync.WaitGroup
+	errs, handovers := make([]error, count), w.handovers.Load()
 	w.disturb(func() { // the burst may outrun a follower, which then needs a snapshot
-		for i := range count {
-			calls.Go(func() {
-				server := servers[i%len(servers)]
-				err := w.propose(server, size, w.workLimit())
-				if err != nil && !errors.Is(err, raft.ErrOverloaded) && !errors.Is(err, raft.ErrOvertaken) {
-					w.Violate(progress, "a burst leaves an outcome unknown", "%v: %v", server, err)
-				}
-			})
+		for i := range errs {
+			calls.Go(func() { errs[i] = w.propose(servers[i%len(servers)], size, w.workLimit()) })
 		}
 		calls.Wait()
 	})
-	if state := leader.node.State(); state.Term != term || state.Role != raft.Leader {
+	state, failed := leader.node.State(), slices.IndexFunc(errs, isFailureOfBurst)
+	switch {
+	case w.handovers.Load() > handovers:
+		w.Count("exception: a burst fills the leader's log")
+	case state.Term != term || state.Role != raft.Leader:
 		w.Violate(progress, "a burst costs the leadership", "%v led term %d, and is a %v in term %d", leader, term, state.Role, state.Term)
+	case failed >= 0:
+		w.Violate(progress, "a command of a burst fails", "%v: %v", servers[failed%len(servers)], errs[failed])
 	}
+}
+
+func isFailureOfBurst(err error) bool {
+	return err != nil && !errors.Is(err, raft.ErrOverloaded) && !errors.Is(err, raft.ErrOvertaken)
 }
 
 // awaitSlowDisk takes the time of a write during a burst.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing/synctest"
@@ -55,7 +56,12 @@ func (h *host) start() {
 	search.Must(err)
 	s.tcp, err = transport.Listen(transport.Options{ID: h.id, Listener: listener, InsecurePlainText: true, Logger: slog.New(slog.DiscardHandler)})
 	search.Must(err)
-	logger := search.Logger(func(text string) { w.Note("    %v logs: %.300s", h, text) })
+	logger := search.Logger(func(text string) {
+		w.Note("    %v logs: %.300s", h, text)
+		if strings.Contains(text, "cannot serve, and transfers leadership") {
+			w.handovers.Add(1)
+		}
+	})
 	config := raft.Config{
 		ID: h.id, Join: true, Seed: w.random.Uint64() | 1, ForwardProposals: true, Logger: logger,
 		SnapshotDir: s.disk.dir, SnapshotBytes: snapshotBytes, MaxBacklogBytes: backlogBytes, MaxAppendBytes: appendBytes,

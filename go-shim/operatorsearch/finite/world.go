@@ -33,8 +33,9 @@ type world struct {
 	requests  atomic.Int32   // the operator's calls in progress
 	lastID    atomic.Uint64  // of a command
 
-	isTransferring atomic.Bool // the operator has named the next leader
-	areDisksSlow   atomic.Bool // during a burst
+	isTransferring atomic.Bool  // the operator has named the next leader
+	areDisksSlow   atomic.Bool  // during a burst
+	handovers      atomic.Int32 // how often a leader that could not serve has transferred leadership
 
 	mu           sync.Mutex
 	acknowledged uint64    // the highest index
