@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 
+	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/rsm"
 	"pontoon.dev/go-shim/transport"
@@ -24,7 +25,7 @@ func OpenRSM(config Config, machine rsm.Config) (*Server, *rsm.RSM, error) {
 		config.setDefaultSnapshotBytes(uint64(max(machine.MaxStateBytes/2, 1)))
 	}
 	machine.MaxStateBytes = 0 // the RSM then does not use its log before Open has returned
-	var log struct{ *Server }
+	var log rsmLog
 	sessions, err := rsm.New(&log, machine)
 	if err != nil {
 		return nil, nil, err
@@ -35,6 +36,14 @@ func OpenRSM(config Config, machine rsm.Config) (*Server, *rsm.RSM, error) {
 	}
 	return log.Server, sessions, nil
 }
+
+// rsmLog is the rsm.Log of a server that is opened after its RSM.
+type rsmLog struct{ *Server }
+
+var _ hook.NodeHolder = (*rsmLog)(nil)
+
+// HeldNode lets the RSM's long commands wait uncopied.
+func (l *rsmLog) HeldNode() any { return l.Node }
 
 func (c *Config) setDefaultSnapshotBytes(size uint64) {
 	configure := c.Configure

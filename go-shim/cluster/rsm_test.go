@@ -26,6 +26,21 @@ func TestOpenRSMRejectsWhatItWouldIgnore(t *testing.T) {
 	}
 }
 
+func TestOpenRSMTakesLongCommands(t *testing.T) {
+	config := cluster.Config{Dir: t.TempDir(), Address: "127.0.0.1:0", InsecurePlainText: true}
+	server, machine, err := cluster.OpenRSM(config, rsm.Config{Machine: &sequence{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	if err := server.Init(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := machine.Submit(t.Context(), make([]byte, 64<<10)); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestOpenRSMDerivesSnapshotBytes(t *testing.T) {
 	var size uint64
 	config := cluster.Config{Dir: t.TempDir(), Address: "127.0.0.1:0", InsecurePlainText: true}
