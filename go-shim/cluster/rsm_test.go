@@ -4,6 +4,7 @@ package cluster_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"pontoon.dev/go-shim/cluster"
@@ -26,9 +27,14 @@ func TestOpenRSMRejectsWhatItWouldIgnore(t *testing.T) {
 	}
 }
 
+// echo returns each command as its result.
+type echo struct{ sequence }
+
+func (*echo) Apply(command []byte) []byte { return command }
+
 func TestOpenRSMTakesLongCommands(t *testing.T) {
 	config := cluster.Config{Dir: t.TempDir(), Address: "127.0.0.1:0", InsecurePlainText: true}
-	server, machine, err := cluster.OpenRSM(config, rsm.Config{Machine: &sequence{}})
+	server, machine, err := cluster.OpenRSM(config, rsm.Config{Machine: &echo{}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,8 +42,9 @@ func TestOpenRSMTakesLongCommands(t *testing.T) {
 	if err := server.Init(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := machine.Submit(t.Context(), make([]byte, 64<<10)); err != nil {
-		t.Error(err)
+	command := strings.Repeat("long", 16<<10)
+	if result, err := machine.Submit(t.Context(), []byte(command)); err != nil || string(result) != command {
+		t.Errorf("the result has %d of %d bytes: %v", len(result), len(command), err)
 	}
 }
 
