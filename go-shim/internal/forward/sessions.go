@@ -31,28 +31,42 @@ func (s *Sessions) Open() uint64 {
 // IsIssued reports whether Open has returned this number.
 func (s *Sessions) IsIssued(session uint64) bool { return s.base < session && session <= s.last }
 
-// IsNew reports whether Once would execute a batch.
-func (s *Sessions) IsNew(request *Message) bool {
-	latest := s.latest[laneOf(request)]
-	isLater := request.Session > latest.session || (request.Session == latest.session && request.Sequence > latest.sequence)
-	return s.IsIssued(request.Session) && isLater
-}
+// age is how a batch relates to the latest one of its lane.
+type age int
+
+const (
+	outdated age = iota // its session is unknown, or its sender has replaced it by a later one
+	repeated
+	fresh
+)
 
 func laneOf(request *Message) lane { return lane{request.From, request.Sequence % Lanes} }
+
+func (s *Sessions) ageOf(request *Message) age {
+	latest := s.latest[laneOf(request)]
+	isSameSession := request.Session == latest.session
+	switch {
+	case !s.IsIssued(request.Session), request.Session < latest.session, isSameSession && request.Sequence < latest.sequence:
+		return outdated
+	case !isSameSession || request.Sequence > latest.sequence:
+		return fresh
+	default:
+		return repeated
+	}
+}
+
+// IsNew reports whether Once would execute a batch.
+func (s *Sessions) IsNew(request *Message) bool { return s.ageOf(request) == fresh }
 
 // Once calls execute for the first copy of a batch, and returns that reply for every copy. A
 // rejection is kept too, or else a late copy could append commands whose callers were told otherwise.
 // A batch that its sender has replaced by a later one on the same lane is not executed.
 func (s *Sessions) Once(request *Message, execute func() Message) Message {
-	at := laneOf(request)
-	latest := s.latest[at]
-	isSameSession := request.Session == latest.session
-	switch {
-	case !s.IsIssued(request.Session), request.Session < latest.session, isSameSession && request.Sequence < latest.sequence:
+	switch s.ageOf(request) {
+	case outdated:
 		return Message{Status: Unknown}
-	case !isSameSession || request.Sequence > latest.sequence:
-		latest = receipt{request.Session, request.Sequence, execute()}
-		s.latest[at] = latest
+	case fresh:
+		s.latest[laneOf(request)] = receipt{request.Session, request.Sequence, execute()}
 	}
-	return latest.reply
+	return s.latest[laneOf(request)].reply
 }
