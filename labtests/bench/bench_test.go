@@ -156,7 +156,7 @@ func TestSlowRowsAreSlowedOnRealServers(t *testing.T) {
 	if err != nil || len(d.Failures()) > 0 {
 		t.Fatal(err, d.Failures())
 	}
-	for section, ceiling := range []float64{1000, 60} {
+	for section, ceiling := range []float64{1000, 24} {
 		row := d.Sections[section].Rows[0]
 		if rate := row.Cells[0].Values["ops_per_s"]; rate <= 0 || rate > ceiling {
 			t.Errorf("%s has %v writes per second, and its ceiling is %v", row.Name, rate, ceiling)

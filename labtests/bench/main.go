@@ -81,7 +81,7 @@ func parse(args []string) (*options, error) {
 	flags.IntVar(&o.catchUpMegabits, "catchup-mbit", 1000, "megabits per second of the links in the catchup row")
 	flags.IntVar(&o.logMiB, "log-mib", 640, "MiB of values that the row with a long log writes")
 	flags.IntVar(&o.logValueBytes, "log-value", 16<<10, "bytes of each value in that row")
-	flags.IntVar(&o.burstClients, "burst", 200, "clients in the burst row, each of which writes 1 MiB")
+	flags.IntVar(&o.burstClients, "burst", 100, "clients in the burst row, each of which writes 1 MiB")
 	flags.StringVar(&o.profiles, "cpuprofile", "", "write CPU profiles of each row to this directory (not for pontoon-kv, etcd and redis)")
 	o.files.AddFlags(flags)
 	if err := flags.Parse(args); err != nil {

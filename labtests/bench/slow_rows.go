@@ -31,8 +31,8 @@ func slowApplyScenario(o *options) scenario {
 
 func burstScenario(o *options) scenario {
 	sc := scenario{shape: defaultShape(3, 1), section: slowDisks}
-	sc.diskMB = 60
-	sc.rows = []row{{"burst/disk60", func(ctx context.Context, c *cluster) (metrics, error) { return c.burst(ctx, o.burstClients) }}}
+	sc.diskMB = 25
+	sc.rows = []row{{"burst/disk25", func(ctx context.Context, c *cluster) (metrics, error) { return c.burst(ctx, o.burstClients) }}}
 	return sc
 }
 
