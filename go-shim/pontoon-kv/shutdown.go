@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"pontoon.dev/go-shim/raft"
 )
@@ -25,11 +26,9 @@ func (s *server) runUntilStopped() error {
 	case <-signaled.Done():
 		stop()
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout) // so that a burst leaves time for the transfer
-	defer cancel()
 	result := make(chan error, 1)
 	go func() {
-		err := s.shutdown(ctx)
+		err := s.shutdown(context.Background())
 		if errors.Is(err, raft.ErrNotTransferred) { // as for the last server of a cluster that is stopped
 			fmt.Fprintln(os.Stderr, "pontoon-kv:", err)
 			err = node.Err()
@@ -38,10 +37,8 @@ func (s *server) runUntilStopped() error {
 	}()
 	select {
 	case err := <-result:
-		if !errors.Is(err, context.DeadlineExceeded) {
-			return err
-		}
-	case <-ctx.Done():
+		return err
+	case <-time.After(timeout):
+		return fmt.Errorf("server %d did not shut down within %v: no acknowledged write is lost", id, timeout)
 	}
-	return fmt.Errorf("server %d did not shut down within %v: no acknowledged write is lost", id, timeout)
 }

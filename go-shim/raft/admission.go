@@ -24,10 +24,10 @@ const (
 )
 
 // gateLimits keeps one full request ready for the followers, and a Save in proportion to the election timeout.
-func gateLimits(maxAppendBytes int, electionTimeout time.Duration) gate.Backlog {
+func gateLimits(maxAppendBytes int, electionTimeout time.Duration) gate.Limits {
 	unsent := uint64(max(cmp.Or(maxAppendBytes, requestBytes), spanBytes))
 	unsaved := saveBytesMax * milliseconds(min(electionTimeout, defaultElectionTimeout)) / milliseconds(defaultElectionTimeout)
-	return gate.Backlog{Unsent: unsent, Unsaved: max(unsaved, unsent)}
+	return gate.Limits{Unsent: unsent, Unsaved: max(unsaved, unsent)}
 }
 
 // arrival describes commands that enter the log together.
@@ -112,7 +112,7 @@ func (r *replica) mustWait(a arrival) bool {
 	if !r.isService || r.state.Role != core.Leader || a.commands == 0 {
 		return false
 	}
-	return !r.proposals.gate.Passes(a.bytes, r.logAhead())
+	return !r.proposals.gate.Passes(a.lane, a.bytes, r.logAhead())
 }
 
 // awaitTurn releases mu until the ticket is called, ctx ends or the node stops. The caller then calls leaveGate.
@@ -148,23 +148,40 @@ func (r *replica) advanceGate() {
 	}
 }
 
-// logAhead returns what a command would find ahead of it. Unsent may be too high while it is below its limit,
-// which spares an ordinary command a call of the core.
+// logAhead returns what a command would find ahead of it. The unsent bytes may be too high while they are below
+// their limit, which spares an ordinary command a call of the core.
 func (r *replica) logAhead() gate.Backlog {
 	p := &r.proposals
-	queued := p.queue.backlogBytes()
-	log := gate.Backlog{Unsent: queued + p.backlog.bytesAfter(r.state.CommitIndex), Unsaved: queued + p.backlog.unsaved()}
-	if log.Unsent+p.gate.Bytes() < p.gate.Limits.Unsent {
+	log := p.logAfter(r.state.CommitIndex)
+	if log.Unsent+p.gate.Bytes() < p.gate.Limits.Unsent && !p.isDraining {
 		return log
 	}
 	peers, _ := r.core.Peers() // the next input reports a failure
-	sentTo, isSoleVoter := sentToMajority(peers, r.events.members)
-	if isSoleVoter {
-		log.Unsent = 0
-	} else if sentTo > r.state.CommitIndex {
-		log.Unsent = queued + p.backlog.bytesAfter(sentTo)
+	switch sentTo, isSoleVoter := sentToMajority(peers, r.events.members); {
+	case isSoleVoter && p.isDraining:
+		return gate.Backlog{} // one long write finishes soonest, and no other server could be elected
+	case isSoleVoter:
+		return gate.Backlog{Unsaved: log.Unsaved}
+	default:
+		return p.logAfter(max(sentTo, r.state.CommitIndex))
 	}
-	return log
+}
+
+func (p *proposals) logAfter(sentTo uint64) gate.Backlog {
+	queued := p.queue.backlogBytes()
+	return gate.Backlog{
+		Unsent: queued + p.backlog.bytesAfter(sentTo), Unsaved: queued + p.backlog.unsaved(), Forwarded: p.forwarded.bytesAfter(sentTo),
+	}
+}
+
+// awaitWaitingCommands waits until the commands that are at the gate now have entered the log, or given up. It
+// precedes a planned end of the leadership, which would otherwise overtake commands that were proposed before it.
+func (n *Node) awaitWaitingCommands(ctx context.Context) error {
+	g := &n.replica.proposals.gate
+	n.mu.Lock()
+	g.Mark()
+	n.mu.Unlock()
+	return n.await(ctx, func(*replica) (bool, error) { return !g.HasMarked(), nil })
 }
 
 // sentToMajority returns the last index that a leader has sent to enough voters for a commit. It reorders peers.

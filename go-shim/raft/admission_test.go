@@ -12,14 +12,14 @@ func TestGateLimitsFollowTheConfiguration(t *testing.T) {
 	for _, test := range []struct {
 		maxAppendBytes int
 		timeout        time.Duration
-		want           gate.Backlog
+		want           gate.Limits
 	}{
-		{0, 2 * time.Second, gate.Backlog{Unsent: 1 << 20, Unsaved: 16 << 20}},
-		{0, time.Hour, gate.Backlog{Unsent: 1 << 20, Unsaved: 16 << 20}},
-		{0, time.Second / 2, gate.Backlog{Unsent: 1 << 20, Unsaved: 4 << 20}},
-		{0, 20 * time.Millisecond, gate.Backlog{Unsent: 1 << 20, Unsaved: 1 << 20}},
-		{1, 2 * time.Second, gate.Backlog{Unsent: 64 << 10, Unsaved: 16 << 20}},
-		{32 << 20, 2 * time.Second, gate.Backlog{Unsent: 32 << 20, Unsaved: 32 << 20}},
+		{0, 2 * time.Second, gate.Limits{Unsent: 1 << 20, Unsaved: 16 << 20}},
+		{0, time.Hour, gate.Limits{Unsent: 1 << 20, Unsaved: 16 << 20}},
+		{0, time.Second / 2, gate.Limits{Unsent: 1 << 20, Unsaved: 4 << 20}},
+		{0, 20 * time.Millisecond, gate.Limits{Unsent: 1 << 20, Unsaved: 1 << 20}},
+		{1, 2 * time.Second, gate.Limits{Unsent: 64 << 10, Unsaved: 16 << 20}},
+		{32 << 20, 2 * time.Second, gate.Limits{Unsent: 32 << 20, Unsaved: 32 << 20}},
 	} {
 		if got := gateLimits(test.maxAppendBytes, test.timeout); got != test.want {
 			t.Errorf("%+v: got %+v", test, got)

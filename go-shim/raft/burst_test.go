@@ -171,8 +171,8 @@ func TestStartNeitherWaitsNorStarvesPropose(t *testing.T) {
 }
 
 func TestWaitingCommandsContinueAtTheNextLeader(t *testing.T) {
-	runBurst(t, 3, slowDisk, nil, func(c *burst) {
-		wait := c.propose(c.Context(), 64, 256*kib)
+	runBurst(t, 3, slowDisk, shortTimeouts, func(c *burst) {
+		wait := c.propose(c.Context(), 64, 256*kib) // longer than the transfer waits for them
 		time.Sleep(50 * time.Millisecond)
 		if err := c.leader.TransferLeadership(c.Context(), c.follower()); err != nil {
 			c.Fatal(err)
@@ -210,21 +210,55 @@ func TestWaitingCommandsFailWhenTheLeadersDiskHangs(t *testing.T) {
 	})
 }
 
-// One entry keeps the gate closed for longer than the sender of a short batch waits for its receipt.
+// The followers take one entry in each round trip, so the gate stays closed for longer than a sender waits for a receipt.
 func TestForwardedCommandOutlastsALongWaitAtTheLeader(t *testing.T) {
-	patient := func(config *raft.Config) { config.MaxInflight, config.MaxAppendBytes = 1, 16*kib }
-	runBurst(t, 3, fastDisk, patient, func(c *burst) {
+	oneByOne := func(config *raft.Config) { config.MaxInflight, config.MaxAppendBytes = 1, 16*kib }
+	runBurst(t, 3, fastDisk, oneByOne, func(c *burst) {
 		c.Network.SetLinks(rafttest.Link{Delay: 100 * time.Millisecond})
-		for range 64 { // one in each round trip
+		for range 64 {
 			if _, _, err := c.leader.Start(make([]byte, 16*kib)); err != nil {
 				c.Fatal(err)
 			}
 		}
-		if _, err := c.Nodes[c.follower()].Propose(c.Context(), numbered(7, 8)); err != nil || c.fsms[c.follower()].count(7) != 1 {
-			c.Errorf("applied %d times: %v", c.fsms[c.follower()].count(7), err)
+		follower := c.Nodes[c.follower()]
+		wait := concurrently(2, func(i int) error {
+			time.Sleep(time.Duration(i) * time.Second)
+			_, err := follower.Propose(c.Context(), numbered(7+i, []int{64 * kib, 8}[i])) // the first uses up the lane's allowance
+			return err
+		})
+		c.expectSuccess(wait())
+		if count, waited := c.fsms[c.follower()].count(8), c.leader.Stats().Waited; count != 1 || waited == 0 {
+			c.Errorf("the second command was applied %d times, after %d waits", count, waited)
 		}
-		if c.leader.Stats().Waited == 0 {
-			c.Error("the command has not waited")
+	})
+}
+
+func TestForwardedCommandsDoNotWaitForLocalOnesToBeSent(t *testing.T) {
+	runBurst(t, 3, fastDisk, nil, func(c *burst) {
+		c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond, BytesPerSecond: 4 * mib})
+		wait := c.propose(c.Context(), 8, mib)
+		time.Sleep(200 * time.Millisecond)
+		waited := c.leader.Stats().Waited
+		c.expectSuccess(concurrently(100, func(int) error { return proposeWithin(c.Nodes[c.follower()], time.Minute) })())
+		if now := c.leader.Stats().Waited; now != waited {
+			c.Errorf("%d forwarded commands have waited", now-waited)
+		}
+		c.expectSuccess(wait())
+	})
+}
+
+func TestTransferLetsEarlierCommandsGoFirst(t *testing.T) {
+	runBurst(t, 3, fastDisk, func(config *raft.Config) { config.ForwardProposals = false }, func(c *burst) {
+		c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond, BytesPerSecond: 10 * mib})
+		wait := c.propose(c.Context(), 32, 256*kib)
+		synctest.Wait()
+		if err := c.leader.TransferLeadership(c.Context(), c.follower()); err != nil {
+			c.Error(err)
+		}
+		for i, err := range wait() {
+			if errors.Is(err, raft.ErrNotLeader) {
+				c.Fatalf("command %d: %v", i, err)
+			}
 		}
 	})
 }
@@ -232,7 +266,7 @@ func TestForwardedCommandOutlastsALongWaitAtTheLeader(t *testing.T) {
 func TestShutdownFinishesWaitingCommands(t *testing.T) {
 	t.Run("for longer than an election timeout", func(t *testing.T) {
 		runBurst(t, 3, slowDisk, shortTimeouts, func(c *burst) {
-			wait := c.propose(c.Context(), 160, 128*kib)
+			wait := c.propose(c.Context(), 96, 128*kib)
 			synctest.Wait()
 			if err := c.leader.Shutdown(c.Context()); err != nil {
 				c.Error(err)
@@ -240,21 +274,32 @@ func TestShutdownFinishesWaitingCommands(t *testing.T) {
 			c.expectSuccess(wait())
 		})
 	})
-	t.Run("in one write if time is short", func(t *testing.T) {
-		smallSaves := func(config *raft.Config) {
-			config.ElectionTimeoutMin, config.ElectionTimeoutMax = 110*time.Millisecond, 220*time.Millisecond
-		}
-		runBurst(t, 1, fastDisk, smallSaves, func(c *burst) {
+	t.Run("in one write on a sole voter", func(t *testing.T) {
+		runBurst(t, 1, fastDisk, shortTimeouts, func(c *burst) {
 			c.disks[c.id].syncTime.Store(int64(50 * time.Millisecond))
-			wait := c.propose(c.Context(), 12, mib) // one in each Save
+			wait := c.propose(c.Context(), 12, mib) // two in each Save
 			synctest.Wait()
-			ctx, cancel := context.WithTimeout(c.Context(), 300*time.Millisecond)
+			ctx, cancel := context.WithTimeout(c.Context(), 200*time.Millisecond)
 			defer cancel()
 			if err := c.leader.Shutdown(ctx); err != nil {
 				c.Error(err)
 			}
 			c.expectSuccess(wait())
 		})
+	})
+}
+
+func TestShutdownDoesNotWaitForAllOfALongBurst(t *testing.T) {
+	runBurst(t, 3, fastDisk, shortTimeouts, func(c *burst) {
+		c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond, BytesPerSecond: 4 * mib})
+		wait := c.propose(c.Context(), 200, 64*kib) // 3 s
+		synctest.Wait()
+		began := time.Now()
+		err := c.leader.Shutdown(c.Context())
+		if took := time.Since(began); took > 6*300*time.Millisecond {
+			c.Errorf("Shutdown returns %v after %v", err, took)
+		}
+		wait()
 	})
 }
 

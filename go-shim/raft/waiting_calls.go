@@ -47,6 +47,7 @@ func (r *replica) failOrphanedProposals() {
 	s := &r.state
 	isBehindRestore := r.applier.restoring > 0 && r.timer.elapsed-r.takeover.steppedDownAt >= r.electionTimeout
 	r.proposals.backlog.truncate(s.LastIndex)
+	r.proposals.forwarded.truncate(s.LastIndex)
 	r.proposals.calls.Fail(ErrLeadershipLost, func(c *pending.Call) bool {
 		return decideWaitingCall(waitingCall{
 			isLeader:        s.Role == core.Leader,

@@ -9,18 +9,26 @@ import "container/list"
 
 // Backlog is the end of a leader's log, in bytes.
 type Backlog struct {
-	Unsent  uint64 // not yet sent to a majority
-	Unsaved uint64 // not yet given to the leader's storage
+	Unsent    uint64 // not yet sent to a majority
+	Unsaved   uint64 // not yet given to the leader's storage
+	Forwarded uint64 // the part of Unsent that came through the lane Forwarded
 }
 
-// Lane is a class of commands. Each lane is a FIFO queue, and the lanes get equal shares of the bytes.
+// Limits bound a Backlog. Unsent bounds its Forwarded too.
+type Limits struct{ Unsent, Unsaved uint64 }
+
+// Lane is a class of commands, and a FIFO queue.
 type Lane int
 
-// The lanes. The first one wins a tie.
+// Short and Long have the leader's own calls, and get equal shares of the bytes. Short commands would otherwise wait
+// for the whole of another client's burst.
+//
+// The sender of a Forwarded batch waits only so long for its receipt, and sends little meanwhile. So that lane
+// has its own allowance of unsent bytes, and does not wait for the others' to be sent.
 const (
-	Short     Lane = iota // these would otherwise wait for the whole of another client's burst
-	Forwarded             // their sender waits only so long for a reply
+	Short Lane = iota
 	Long
+	Forwarded
 	lanes
 )
 
@@ -48,25 +56,34 @@ type Ticket struct {
 	lane     Lane
 	commands int
 	bytes    uint64
+	round    uint64        // Gate.round when it joined
 	element  *list.Element // nil once it is called
 }
 
 type queue struct {
 	tickets list.List
 	served  uint64 // the bytes that this lane has been given, or has missed while it was empty
+	called  uint64 // the bytes of its called tickets, which have their room in the log already
+}
+
+func (q *queue) first() *Ticket {
+	if q.tickets.Len() == 0 {
+		return nil
+	}
+	return q.tickets.Front().Value.(*Ticket)
 }
 
 // Gate has the calls that wait in front of a log. Set Limits before use. It is not safe for concurrent use.
 type Gate struct {
-	Limits Backlog
+	Limits Limits
 
-	queues      [lanes]queue
-	queued      int    // tickets
-	clock       uint64 // queue.served before the latest call
-	commands    int    // of all tickets
-	bytes       uint64 // of all tickets
-	calledBytes uint64 // of the called tickets, which have their room in the log already
-	overtaken   uint64 // the bytes that have bypassed the queued tickets, and that those may make up for
+	queues    [lanes]queue
+	clock     uint64 // queue.served before the latest call of a Short or Long ticket
+	commands  int    // of all tickets
+	bytes     uint64 // of all tickets
+	overtaken uint64 // the bytes that have bypassed the Short and Long tickets, and that those may make up for
+	round     uint64 // the number of calls of Mark
+	marked    int    // the commands of the tickets from earlier rounds
 }
 
 // Commands returns the number of commands of all tickets.
@@ -76,14 +93,33 @@ func (g *Gate) Commands() int { return g.commands }
 func (g *Gate) Bytes() uint64 { return g.bytes }
 
 // HasQueue reports whether a ticket has yet to be called.
-func (g *Gate) HasQueue() bool { return g.queued > 0 }
+func (g *Gate) HasQueue() bool { return g.nextLocal() != nil || g.queues[Forwarded].first() != nil }
+
+// Mark marks the tickets that exist now.
+func (g *Gate) Mark() {
+	g.round++
+	g.marked = g.commands
+}
+
+// HasMarked reports whether a marked ticket has yet to leave.
+func (g *Gate) HasMarked() bool { return g.marked > 0 }
 
 // Passes reports whether new commands may enter the log without a ticket.
-func (g *Gate) Passes(bytes uint64, log Backlog) bool { return !g.HasQueue() && g.fits(bytes, log) }
+func (g *Gate) Passes(lane Lane, bytes uint64, log Backlog) bool {
+	earlier := g.nextLocal()
+	if lane == Forwarded {
+		earlier = g.queues[Forwarded].first()
+	}
+	return earlier == nil && g.fits(lane, bytes, log)
+}
 
 // fits is true for commands of any size once the log is sent and saved.
-func (g *Gate) fits(bytes uint64, log Backlog) bool {
-	unsent, unsaved := log.Unsent+g.calledBytes, log.Unsaved+g.calledBytes
+func (g *Gate) fits(lane Lane, bytes uint64, log Backlog) bool {
+	called := g.queues[Short].called + g.queues[Long].called + g.queues[Forwarded].called
+	unsent, unsaved := log.Unsent+called, log.Unsaved+called
+	if lane == Forwarded {
+		unsent = log.Forwarded + g.queues[Forwarded].called
+	}
 	if unsent >= g.Limits.Unsent {
 		return false
 	}
@@ -92,13 +128,13 @@ func (g *Gate) fits(bytes uint64, log Backlog) bool {
 
 // Join queues a call whose commands enter the log together.
 func (g *Gate) Join(lane Lane, commands int, bytes uint64) *Ticket {
-	if !g.HasQueue() {
+	if g.nextLocal() == nil {
 		g.overtaken = 0
 	}
-	q, t := &g.queues[lane], &Ticket{Called: make(chan struct{}), lane: lane, commands: commands, bytes: bytes}
+	t := &Ticket{Called: make(chan struct{}), lane: lane, commands: commands, bytes: bytes, round: g.round}
+	q := &g.queues[lane]
 	q.served = max(q.served, g.clock) // an idle lane saves up no share
 	t.element = q.tickets.PushBack(t)
-	g.queued++
 	g.commands += commands
 	g.bytes += bytes
 	return t
@@ -106,70 +142,66 @@ func (g *Gate) Join(lane Lane, commands int, bytes uint64) *Ticket {
 
 // Leave ends a ticket, after its commands have entered the log or its call has given up. Advance must follow.
 func (g *Gate) Leave(t *Ticket) {
-	if t.element != nil {
-		g.dequeue(t)
+	if q := &g.queues[t.lane]; t.element != nil {
+		q.tickets.Remove(t.element)
 	} else {
-		g.calledBytes -= t.bytes
+		q.called -= t.bytes
+	}
+	if t.round < g.round {
+		g.marked -= t.commands
 	}
 	g.commands -= t.commands
 	g.bytes -= t.bytes
 }
 
-// Overtake records a command that has entered the log because it cannot wait. As many queued bytes may follow
-// it regardless of the limits, or a stream of such commands would keep the gate closed.
+// Overtake records commands that have entered the log without waiting for the Short and Long tickets. As many
+// bytes of those may follow regardless of the limits, or a stream of such commands would keep them out.
 func (g *Gate) Overtake(bytes uint64) { g.overtaken += bytes }
 
 // Advance calls the tickets for which the log has room now.
 func (g *Gate) Advance(log Backlog) {
-	for t := g.next(); t != nil; t = g.next() {
-		switch {
-		case g.fits(t.bytes, log):
-			g.overtaken -= min(t.bytes, g.overtaken)
-		case t.bytes <= g.overtaken:
-			g.overtaken -= t.bytes
-		default:
+	forwarded := &g.queues[Forwarded]
+	for t := forwarded.first(); t != nil && g.fits(Forwarded, t.bytes, log); t = forwarded.first() {
+		g.call(t)
+	}
+	for t := g.nextLocal(); t != nil; t = g.nextLocal() {
+		if !g.fits(t.lane, t.bytes, log) && t.bytes > g.overtaken {
 			return
 		}
+		g.overtaken -= min(t.bytes, g.overtaken)
+		q := &g.queues[t.lane]
+		g.clock = q.served
+		q.served += t.bytes
 		g.call(t)
 	}
 }
 
 // CallAll calls every ticket, regardless of the limits.
 func (g *Gate) CallAll() {
-	for t := g.next(); t != nil; t = g.next() {
-		g.call(t)
+	for i := range g.queues {
+		for t := g.queues[i].first(); t != nil; t = g.queues[i].first() {
+			g.call(t)
+		}
 	}
 }
 
-// next returns the first ticket of the lane that has been served least, or nil.
-func (g *Gate) next() *Ticket {
-	var least *queue
-	for i := range g.queues {
-		q := &g.queues[i]
-		if q.tickets.Len() == 0 {
-			continue
-		}
-		if least == nil || q.served < least.served {
-			least = q
-		}
+// nextLocal returns the first ticket of Short or Long, whichever has been served less, or nil.
+func (g *Gate) nextLocal() *Ticket {
+	short, long := &g.queues[Short], &g.queues[Long]
+	switch {
+	case long.first() == nil:
+		return short.first()
+	case short.first() != nil && short.served <= long.served:
+		return short.first()
+	default:
+		return long.first()
 	}
-	if least == nil {
-		return nil
-	}
-	return least.tickets.Front().Value.(*Ticket)
 }
 
 func (g *Gate) call(t *Ticket) {
 	q := &g.queues[t.lane]
-	g.clock = q.served
-	q.served += t.bytes
-	g.dequeue(t)
-	g.calledBytes += t.bytes
-	close(t.Called)
-}
-
-func (g *Gate) dequeue(t *Ticket) {
-	g.queues[t.lane].tickets.Remove(t.element)
+	q.tickets.Remove(t.element)
+	q.called += t.bytes
 	t.element = nil
-	g.queued--
+	close(t.Called)
 }

@@ -9,7 +9,7 @@ import (
 const mib = 1 << 20
 
 var (
-	limits = Backlog{Unsent: mib, Unsaved: 16 * mib}
+	limits = Limits{Unsent: mib, Unsaved: 16 * mib}
 	closed = Backlog{Unsent: mib}
 )
 
@@ -50,7 +50,7 @@ func TestCommandPassesOnlyWithinTheLimits(t *testing.T) {
 		{Backlog{Unsaved: 16 * mib}, 1, false},
 	} {
 		g := Gate{Limits: limits}
-		if g.Passes(test.bytes, test.log) != test.passes {
+		if g.Passes(Long, test.bytes, test.log) != test.passes {
 			t.Errorf("%+v: Passes says otherwise", test)
 		}
 		ticket := g.Join(Long, 1, test.bytes)
@@ -63,10 +63,10 @@ func TestCommandPassesOnlyWithinTheLimits(t *testing.T) {
 func TestNewCommandDoesNotPassAQueue(t *testing.T) {
 	g := Gate{Limits: limits}
 	ticket := g.Join(Long, 1, 16*mib)
-	if g.Passes(1, Backlog{Unsaved: mib}) {
+	if g.Passes(Long, 1, Backlog{Unsaved: mib}) {
 		t.Error("a command passes a queued one")
 	}
-	if g.Leave(ticket); !g.Passes(1, Backlog{Unsaved: mib}) {
+	if g.Leave(ticket); !g.Passes(Long, 1, Backlog{Unsaved: mib}) {
 		t.Error("a command waits for one that has left")
 	}
 }
@@ -99,18 +99,18 @@ func TestShortAndForwardedCommandsDoNotWaitForABurst(t *testing.T) {
 	}
 }
 
-func TestBusyLanesGetEqualShares(t *testing.T) {
+func TestShortAndLongCommandsGetEqualShares(t *testing.T) {
 	g := Gate{Limits: limits}
 	for range 1000 { // the long lane earns nothing meanwhile
 		round(&g, []*Ticket{g.Join(Short, 1, 8<<10)})
 	}
 	var tickets []*Ticket
-	for lane, bytes := range []uint64{Short: 8 << 10, Forwarded: 256 << 10, Long: 2 * mib} {
+	for lane, bytes := range []uint64{Short: 8 << 10, Long: 2 * mib} {
 		for range 20 * mib / bytes {
 			tickets = append(tickets, g.Join(Lane(lane), 1, bytes))
 		}
 	}
-	var served [lanes]uint64
+	var served [Forwarded]uint64
 	for len(tickets) > 0 {
 		var called []*Ticket
 		called, tickets = round(&g, tickets)
@@ -146,6 +146,39 @@ func TestQueueKeepsPaceWithCommandsThatOvertakeIt(t *testing.T) {
 	}
 }
 
+func TestForwardedBatchWaitsOnlyForItsOwnLaneAndTheSave(t *testing.T) {
+	for log, passes := range map[Backlog]bool{
+		{Unsent: 32 * mib, Forwarded: mib - 1}: true,
+		{Unsent: mib, Forwarded: mib}:          false,
+		{Unsaved: 16 * mib}:                    false,
+	} {
+		g := Gate{Limits: limits}
+		g.Join(Long, 1, mib)
+		if g.Passes(Forwarded, 100, log) != passes {
+			t.Errorf("%+v: Passes is not %v", log, passes)
+		}
+		ticket := g.Join(Forwarded, 1, 100)
+		if g.Advance(log); isCalled(ticket) != passes {
+			t.Errorf("%+v: called is not %v", log, passes)
+		}
+	}
+}
+
+func TestMarkCoversOnlyEarlierTickets(t *testing.T) {
+	g := Gate{Limits: limits}
+	first, second := g.Join(Long, 2, mib), g.Join(Forwarded, 1, mib)
+	g.Mark()
+	g.Leave(g.Join(Short, 3, 1))
+	g.Join(Short, 1, 1)
+	g.CallAll()
+	if g.Leave(first); !g.HasMarked() {
+		t.Error("a called ticket does not count")
+	}
+	if g.Leave(second); g.HasMarked() {
+		t.Error("a later ticket counts")
+	}
+}
+
 func TestCallAllIgnoresTheLimits(t *testing.T) {
 	g := Gate{Limits: limits}
 	tickets := []*Ticket{g.Join(Long, 1, 32*mib), g.Join(Forwarded, 1, 32*mib), g.Join(Short, 1, 1)}
@@ -168,20 +201,22 @@ func TestRandomCallsKeepTheirOrderAndTheLimits(t *testing.T) {
 			}
 			before := tickets
 			called, rest := round(&g, tickets)
-			var bytes, longest uint64
+			var bytes, longest [2]uint64 // of the local lanes, and of Forwarded
 			for _, ticket := range called {
-				bytes, longest = bytes+ticket.bytes, max(longest, ticket.bytes)
+				at := ticket.lane / Forwarded
+				bytes[at] += ticket.bytes
+				longest[at] = max(longest[at], ticket.bytes)
 				isPassed := func(other *Ticket) bool { return other.lane == ticket.lane && !isCalled(other) }
 				if slices.ContainsFunc(before[:slices.Index(before, ticket)], isPassed) {
 					t.Fatalf("seed %d: a ticket has passed an earlier one of its lane", seed)
 				}
 			}
-			if bytes-longest >= limits.Unsent || (len(called) == 0 && len(rest) > 0) {
+			if max(bytes[0]-longest[0], bytes[1]-longest[1]) >= limits.Unsent || (len(called) == 0 && len(rest) > 0) {
 				t.Fatalf("seed %d: %d tickets of %d bytes are called, and %d wait", seed, len(called), bytes, len(rest))
 			}
 			tickets = rest
 		}
-		if g.Bytes() != 0 || g.Commands() != 0 || g.HasQueue() || !g.Passes(mib, Backlog{Unsent: mib - 1}) {
+		if g.Bytes() != 0 || g.Commands() != 0 || g.HasQueue() || !g.Passes(Long, mib, Backlog{Unsent: mib - 1}) {
 			t.Errorf("seed %d: the empty gate is %+v", seed, g)
 		}
 	}
