@@ -133,7 +133,12 @@ func (n *Node) awaitTurn(ctx context.Context, a arrival) *gate.Ticket {
 }
 
 func (r *replica) leaveGate(ticket *gate.Ticket) {
-	r.proposals.gate.Leave(ticket)
+	g := &r.proposals.gate
+	hadMarked := g.HasMarked()
+	g.Leave(ticket)
+	if hadMarked && !g.HasMarked() {
+		r.notify()
+	}
 	r.advanceGate()
 }
 

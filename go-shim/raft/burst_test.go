@@ -227,7 +227,7 @@ func TestForwardedCommandOutlastsALongWaitAtTheLeader(t *testing.T) {
 			return err
 		})
 		c.expectSuccess(wait())
-		if count, waited := c.fsms[c.follower()].count(8), c.leader.Stats().Waited; count != 1 || waited == 0 {
+		if count, waited := c.fsms[c.follower()].count(8), c.leader.Stats().Waited; count != 1 || waited != 1 { // although it was sent again
 			c.Errorf("the second command was applied %d times, after %d waits", count, waited)
 		}
 	})
@@ -265,13 +265,18 @@ func TestTransferLetsEarlierCommandsGoFirst(t *testing.T) {
 
 func TestShutdownFinishesWaitingCommands(t *testing.T) {
 	t.Run("for longer than an election timeout", func(t *testing.T) {
-		runBurst(t, 3, slowDisk, shortTimeouts, func(c *burst) {
-			wait := c.propose(c.Context(), 96, 128*kib)
+		runBurst(t, 3, fastDisk, nil, func(c *burst) {
+			c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond, BytesPerSecond: 2 * mib})
+			wait := c.propose(c.Context(), 56, 128*kib) // 3.5 s
 			synctest.Wait()
 			if err := c.leader.Shutdown(c.Context()); err != nil {
 				c.Error(err)
 			}
-			c.expectSuccess(wait())
+			errs := wait()
+			c.expectSuccess(slices.DeleteFunc(errs, func(err error) bool { return err == raft.ErrLeadershipLost })) // at the handover
+			for i := range 56 {
+				c.Until("the command is applied", func() bool { return c.fsms[c.follower()].count(uint64(i)) == 1 })
+			}
 		})
 	})
 	t.Run("in one write on a sole voter", func(t *testing.T) {
@@ -296,7 +301,7 @@ func TestShutdownDoesNotWaitForAllOfALongBurst(t *testing.T) {
 		synctest.Wait()
 		began := time.Now()
 		err := c.leader.Shutdown(c.Context())
-		if took := time.Since(began); took > 6*300*time.Millisecond {
+		if took := time.Since(began); took > 5*300*time.Millisecond {
 			c.Errorf("Shutdown returns %v after %v", err, took)
 		}
 		wait()
