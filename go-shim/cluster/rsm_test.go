@@ -4,6 +4,7 @@ package cluster_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"pontoon.dev/go-shim/cluster"
@@ -23,6 +24,27 @@ func TestOpenRSMRejectsWhatItWouldIgnore(t *testing.T) {
 		if _, _, err := cluster.OpenRSM(config, machine); !errors.Is(err, rsm.ErrConfig) {
 			t.Errorf("%+v: got %v, want ErrConfig", machine, err)
 		}
+	}
+}
+
+// echo returns each command as its result.
+type echo struct{ sequence }
+
+func (*echo) Apply(command []byte) []byte { return command }
+
+func TestOpenRSMTakesLongCommands(t *testing.T) {
+	config := cluster.Config{Dir: t.TempDir(), Address: "127.0.0.1:0", InsecurePlainText: true}
+	server, machine, err := cluster.OpenRSM(config, rsm.Config{Machine: &echo{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	if err := server.Init(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	command := strings.Repeat("long", 16<<10)
+	if result, err := machine.Submit(t.Context(), []byte(command)); err != nil || string(result) != command {
+		t.Errorf("the result has %d of %d bytes: %v", len(result), len(command), err)
 	}
 }
 

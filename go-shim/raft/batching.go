@@ -14,7 +14,8 @@ const windowMax = 5 * time.Millisecond
 // keepWindowOpen opens or closes the batching window and reports whether it is open.
 func (r *replica) keepWindowOpen() bool {
 	p := &r.proposals
-	if !r.writer.isUrgent && (r.writer.hasWork || len(p.queue.calls) > 0) && r.expectsProposals() {
+	mayWait := !r.writer.isUrgent && !p.gate.HasQueue() // no further command can join while some wait at the gate
+	if mayWait && (r.writer.hasWork || len(p.queue.calls) > 0) && r.expectsProposals() {
 		if p.window != 0 {
 			return true
 		}
@@ -33,21 +34,4 @@ func (r *replica) keepWindowOpen() bool {
 
 func (r *replica) expectsProposals() bool {
 	return r.applier.hasGroup || r.proposals.calls.Resuming() > 0
-}
-
-// awaitWindow is the batching window of the forwarder, which calls it without the lock. The applier has taken
-// the entries up to delivered. A command that left alone would get its own write on every server.
-func (f *forwarding) awaitWindow(delivered uint64) {
-	if !f.calls.IsCompleting(delivered) {
-		return
-	}
-	limit := time.NewTimer(windowMax)
-	defer limit.Stop()
-	for f.calls.IsCompleting(delivered) {
-		select {
-		case <-f.resumed:
-		case <-limit.C:
-			return
-		}
-	}
 }
