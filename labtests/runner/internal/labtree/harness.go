@@ -47,7 +47,7 @@ type harness struct {
 
 // findHarness starts at the tests of the package to test, and follows their uses to the files that set up servers.
 func (t *Tree) findHarness(s solution) (*harness, error) {
-	h := &harness{solution: s, all: parseBuilt(t.Dir)}
+	h := &harness{solution: s, all: withoutCopies(parseBuilt(t.Dir))}
 	if h.tests = mainTests(h.all); h.tests.File == nil {
 		h.tests = mainTests(parseResolved(t.Dir)) // they may need a build tag, such as race
 	}

@@ -193,3 +193,33 @@ func TestTestsMayNeedABuildTag(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestCopyOfAFileIsNotAPartOfTheHarness(t *testing.T) {
+	for _, year := range []int{2018, 2023, 2026} {
+		dir := writeYear(t, year)
+		harnesses := func() string {
+			tree := mustFind(t, dir)
+			kv, err := tree.For("kv")
+			if err != nil {
+				t.Fatal(err)
+			}
+			return fmt.Sprint(tree.Year, tree.Harness, kv[0].Harness)
+		}
+		want := harnesses()
+		files, _ := filepath.Glob(filepath.Join(dir, "src", "*raft*", "*.go"))
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			name := filepath.Base(file)
+			writeFiles(t, filepath.Dir(file), map[string]string{
+				strings.TrimSuffix(name, ".go") + " 2.go": string(text),
+				"a_" + name: string(text) + "\nfunc addedSince() {}\n",
+			})
+		}
+		if got := harnesses(); got != want {
+			t.Errorf("with copies: got %s, want %s", got, want)
+		}
+	}
+}
