@@ -54,6 +54,8 @@ func received(message reflect.Value) (trace.Event, bool) {
 	}
 	if f := message.FieldByName(index); f.CanInt() {
 		e.Index = uint64(f.Int())
+	} else if f.CanUint() {
+		e.Index = f.Uint()
 	}
 	command = command || index == "Index" && e.Index != 0 // a closed channel yields 0
 	if f := message.FieldByName("Snapshot"); e.Flag && f.Kind() == reflect.Slice && f.Len() == 0 {

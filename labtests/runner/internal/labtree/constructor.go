@@ -1,8 +1,10 @@
 package labtree
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
+	"go/types"
 	"path"
 	"regexp"
 	"slices"
@@ -41,6 +43,12 @@ type Message struct {
 
 var usualMake = []Parameter{{Role: Peers}, {Role: Me, Variable: Variable{Type: "int"}}, {Role: Storage}, {Role: ApplyCh}}
 
+// MessageName returns the name of the messages' type, without its package.
+func (t *Tree) MessageName() string { return cmp.Or(baseName(t.Message.Name), "ApplyMsg") }
+
+// baseName returns Name for a type such as *pkg.Name.
+func baseName(typ string) string { return typ[strings.LastIndexAny(typ, "*. ")+1:] }
+
 // Takes reports whether Make has a parameter with a role.
 func (t *Tree) Takes(role Role) bool { return indexOf(t.Make, role) >= 0 }
 
@@ -51,9 +59,10 @@ func indexOf(parameters []Parameter, role Role) int {
 // readMake takes the number of Make's arguments from the harness. It takes their meaning from the checkout's own Make
 // only if that fits, because the student's files may be in any state.
 func (t *Tree) readMake(h *harness) error {
+	t.readTypes(h.all)
 	count := h.argumentsOfMake()
 	t.Make, t.Message = usualMake, Message{Type: Type{Name: "ApplyMsg"}}
-	switch file, own := h.ownMake(count); {
+	switch file, own := t.ownMake(h, count); {
 	case own != nil:
 		t.Make = own
 		t.readMessageType(h, file, own[indexOf(own, ApplyCh)].Type)
@@ -63,20 +72,31 @@ func (t *Tree) readMake(h *harness) error {
 		return fmt.Errorf("the harness in %s calls Make with %d arguments, and Pontoon needs the peers, the server's index and applyCh among them: "+
 			"no declaration of Make shows which they are", t.Dir, count)
 	}
+	if t.RaftAPI && t.Message.Import == "" {
+		t.Message.Type = importedType("", path.Join(t.Import, t.Directory("raftapi")), "ApplyMsg")
+	}
 	if t.Message.Import == "" {
 		t.Message.Fields = fieldsIn(h.files, t.Message.Name)
 	}
 	return nil
 }
 
-// argumentsOfMake returns the number of arguments in the harness's call. Without one, it goes by the persister.
-func (h *harness) argumentsOfMake() int {
+// callOfMake returns the harness's first call of Make, or nil.
+func (h *harness) callOfMake() (sourceFile, *ast.CallExpr) {
 	for _, f := range filter(h.files, h.isStartedBy) {
 		for node := range ast.Preorder(f.File) {
 			if call, ok := node.(*ast.CallExpr); ok && calledName(call.Fun) == "Make" {
-				return len(call.Args)
+				return f, call
 			}
 		}
+	}
+	return sourceFile{}, nil
+}
+
+// argumentsOfMake returns the number of arguments in the harness's call. Without one, it goes by the persister.
+func (h *harness) argumentsOfMake() int {
+	if _, call := h.callOfMake(); call != nil {
+		return len(call.Args)
 	}
 	if !slices.ContainsFunc(h.all, func(f sourceFile) bool { return f.declares("Persister") || f.importOf("Persister") != "" }) {
 		return len(usualMake) - 1
@@ -85,14 +105,14 @@ func (h *harness) argumentsOfMake() int {
 }
 
 // ownMake returns the parameters of the checkout's Make, or nil unless it takes count arguments with the needed roles.
-func (h *harness) ownMake(count int) (sourceFile, []Parameter) {
+func (t *Tree) ownMake(h *harness, count int) (sourceFile, []Parameter) {
 	for _, f := range h.all {
 		for _, fn := range f.functions("") {
 			if fn.Name.Name != "Make" {
 				continue
 			}
-			own := assignRoles(Variables(fn.Type.Params))
-			if min(indexOf(own, Peers), indexOf(own, Me), indexOf(own, ApplyCh)) < 0 {
+			own := t.parametersOf(fn)
+			if own == nil {
 				continue
 			}
 			isVariadic := strings.HasPrefix(own[len(own)-1].Type, "...")
@@ -106,10 +126,39 @@ func (h *harness) ownMake(count int) (sourceFile, []Parameter) {
 
 var integer = regexp.MustCompile(`^u?int\d*$`)
 
-func assignRoles(variables []Variable) []Parameter {
+// Constructor returns the parameters with which a function of package raft creates a Raft, or nil if it lacks one.
+// For Make, the harness's call decides. A Raft may have further constructors, which its harness or its services call.
+func (t *Tree) Constructor(fn *ast.FuncDecl) []Parameter {
+	own := t.parametersOf(fn)
+	if fn.Name.Name != "Make" {
+		isComplete := own != nil && indexOf(own, Storage) >= 0 && baseName(own[indexOf(own, ApplyCh)].Type) == t.MessageName()
+		if !isComplete {
+			return nil
+		}
+		return own
+	}
+	if fn.Type.Params.NumFields() == len(t.Make) {
+		return t.Make
+	}
+	return own
+}
+
+// parametersOf gives each parameter its role. It returns nil unless they include the peers, the server's index and applyCh.
+func (t *Tree) parametersOf(fn *ast.FuncDecl) []Parameter {
+	variables := Variables(fn.Type.Params)
+	if all := t.assignRoles(variables); all != nil {
+		return all
+	}
+	for i, v := range variables { // the Raft may have its own name for a type, such as ServerID
+		variables[i].Type = cmp.Or(t.underlying[v.Type], v.Type)
+	}
+	return t.assignRoles(variables)
+}
+
+func (t *Tree) assignRoles(variables []Variable) []Parameter {
 	var all []Parameter
 	for _, v := range variables {
-		role := roleOf(v)
+		role := t.roleOf(v)
 		if indexOf(all, role) >= 0 {
 			role = Other
 		}
@@ -118,21 +167,47 @@ func assignRoles(variables []Variable) []Parameter {
 	if indexOf(all, Storage) < 0 && indexOf(all, ApplyCh) == 3 && all[2].Role == Other {
 		all[2].Role = Storage // it is in the persister's place
 	}
+	if min(indexOf(all, Peers), indexOf(all, Me), indexOf(all, ApplyCh)) < 0 {
+		return nil
+	}
 	return all
 }
 
-func roleOf(v Variable) Role {
+func (t *Tree) roleOf(v Variable) Role {
 	switch {
 	case strings.HasPrefix(v.Type, "[]") && strings.HasSuffix(v.Type, "ClientEnd"):
 		return Peers
 	case integer.MatchString(v.Type):
 		return Me
-	case strings.Contains(strings.ToLower(v.Name+v.Type), "persister"):
+	case strings.Contains(strings.ToLower(v.Name+v.Type), "persister"), slices.Contains(t.persisters, baseName(v.Type)):
 		return Storage
 	case strings.HasPrefix(v.Type, "chan"):
 		return ApplyCh
 	}
 	return Other
+}
+
+// readTypes notes what the roles need to know of the types that package raft and its imports declare.
+func (t *Tree) readTypes(files []sourceFile) {
+	t.underlying, t.persisters = map[string]string{}, nil
+	for _, f := range files {
+		for _, spec := range f.types() {
+			switch spec.Type.(type) {
+			case *ast.Ident, *ast.ArrayType, *ast.ChanType:
+				t.underlying[spec.Name.Name] = types.ExprString(spec.Type)
+			}
+		}
+	}
+	for _, dir := range t.labImports(t.Raft) {
+		files = slices.Concat(files, t.parseLibrary(dir))
+	}
+	for _, f := range files {
+		for _, spec := range f.types() {
+			if _, methods := methodsIn(files, spec.Name.Name); methods["ReadRaftState"] != nil {
+				t.persisters = append(t.persisters, spec.Name.Name)
+			}
+		}
+	}
 }
 
 // readMessageType reads the type of applyCh's messages, which a file spells as in "chan<- api.ApplyMsg".
@@ -166,77 +241,4 @@ func fieldsIn(files []sourceFile, name string) []Variable {
 		}
 	}
 	return nil
-}
-
-// Persister is the type of Make's persister.
-type Persister struct {
-	Type
-	Methods map[string]*ast.FuncType
-}
-
-// readPersister finds the type that has ReadRaftState, in package raft or in a package that it imports. Its files in
-// package raft belong to the harness.
-func (t *Tree) readPersister(h *harness) error {
-	declared := strings.TrimPrefix(t.Make[indexOf(t.Make, Storage)].Type, "*")
-	for _, name := range []string{declared, "Persister"} {
-		if star, methods := methodsIn(h.all, name); methods["ReadRaftState"] != nil && (name == "Persister" || h.uses(name)) {
-			h.add(filter(h.all, func(f sourceFile) bool { return !h.isIn(f) && h.needsPersisterIn(f, name) })...)
-			if _, kept := methodsIn(h.files, name); kept["ReadRaftState"] != nil {
-				methods = kept // without those that the solution adds
-			}
-			t.Persister = Persister{Type{Name: star + name}, methods}
-			return t.readSaver()
-		}
-	}
-	for _, dir := range t.labImports(t.Raft) {
-		for _, name := range []string{declared[strings.Index(declared, ".")+1:], "Persister"} {
-			if star, methods := methodsIn(t.parseLibrary(dir), name); methods["ReadRaftState"] != nil {
-				t.Persister = Persister{importedType(star, path.Join(t.Import, dir), name), methods}
-				return t.readSaver()
-			}
-		}
-	}
-	return t.explainMissing(h, "passes a persister to Make, and Pontoon needs its method ReadRaftState, which no file declares")
-}
-
-// needsPersisterIn reports whether a file declares the persister, or a method of it that the harness or Pontoon calls.
-func (h *harness) needsPersisterIn(f sourceFile, name string) bool {
-	if containsAny(f.uses(), h.types) { // the student's file, whose methods may have any names
-		return f.declares(name)
-	}
-	called := namesIn(h.files).selectors
-	for _, method := range append([]string{"ReadRaftState", "ReadSnapshot", "RaftStateSize"}, savers...) {
-		called[method] = called[method] || f.isLibrary()
-	}
-	return f.declares(name) || slices.ContainsFunc(f.functions(name), func(fn *ast.FuncDecl) bool { return called[fn.Name.Name] })
-}
-
-func (t *Tree) readSaver() error {
-	i := slices.IndexFunc(savers, func(name string) bool { return t.Persister.Methods[name] != nil })
-	if i < 0 {
-		return fmt.Errorf("the persister of %s has none of the methods with which Pontoon can save: %s", t.Dir, strings.Join(savers, ", "))
-	}
-	t.Save = savers[i]
-	return nil
-}
-
-// methodsIn returns the methods of a type, and "*" unless it is an interface.
-func methodsIn(files []sourceFile, name string) (star string, methods map[string]*ast.FuncType) {
-	star, methods = "*", map[string]*ast.FuncType{}
-	for _, f := range files {
-		for _, fn := range f.functions(name) {
-			methods[fn.Name.Name] = fn.Type
-		}
-		for _, spec := range f.types() {
-			if body, ok := spec.Type.(*ast.InterfaceType); ok && spec.Name.Name == name {
-				star = ""
-				for _, field := range body.Methods.List {
-					if signature, ok := field.Type.(*ast.FuncType); ok {
-						methods[field.Names[0].Name] = signature
-					}
-				}
-			}
-		}
-	}
-	return star, methods
 }

@@ -30,6 +30,9 @@ func readGoMod(file string) (module, goLine string, err error) {
 // moduleDir returns the directory of the go.mod that governs dir, or "".
 func moduleDir(dir string) string { return nearest(dir, "go.mod") }
 
+// IsInModule reports whether a go.mod governs dir.
+func IsInModule(dir string) bool { return moduleDir(dir) != "" }
+
 // nearest returns the nearest directory at or above dir that has a file, or "".
 func nearest(dir, file string) string {
 	for ; !isFile(filepath.Join(dir, file)); dir = filepath.Dir(dir) {

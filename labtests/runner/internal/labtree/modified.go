@@ -26,7 +26,15 @@ func (t *Tree) readModified(why error) error {
 	}
 	t.OldMessage = h.readsOldMessage()
 	t.CondInstall = h.selectors["CondInstallSnapshot"]
-	switch processes := t.readTester(); {
+	processes := t.readTester()
+	built := parseBuilt(t.Dir)
+	whole := &harness{solution: raftSolution, all: built, files: built}
+	if t.readMake(whole) == nil {
+		t.readArguments(whole)
+	} else {
+		t.Make = nil
+	}
+	switch {
 	case !slices.ContainsFunc(importsOf(files), func(imported string) bool { return path.Base(imported) == "tester1" }) && !processes:
 		t.Year = t.yearOf(h)
 	case processes:

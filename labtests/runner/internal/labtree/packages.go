@@ -190,7 +190,7 @@ func (t *Tree) Dirs() []string {
 	return dirs
 }
 
-// AllDaemons returns the names of all server programs whose source is in main.
+// AllDaemons returns the names of all server programs: those in main, and those that the tests start from elsewhere.
 func (t *Tree) AllDaemons() []string {
 	names, _ := GoFiles(filepath.Join(t.Src, "main"))
 	var all []string
@@ -199,7 +199,14 @@ func (t *Tree) AllDaemons() []string {
 			all = append(all, strings.TrimSuffix(name, ".go"))
 		}
 	}
-	return all
+	if t.Processes() {
+		for _, dir := range t.Dirs() {
+			if filepath.Base(dir) != "mr" { // its programs have no Raft
+				all = append(all, t.namedPrograms(dir)...)
+			}
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all)))
 }
 
 // Imported returns the tree for a package of the course's students that a file of this

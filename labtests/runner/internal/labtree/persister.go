@@ -1,12 +1,94 @@
 package labtree
 
 import (
+	"cmp"
+	"fmt"
 	"go/ast"
 	"go/types"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 )
+
+// Persister is the type of Make's persister.
+type Persister struct {
+	Type
+	Methods map[string]*ast.FuncType
+}
+
+// PersisterName returns the name of the persister's type, without its package.
+func (t *Tree) PersisterName() string { return cmp.Or(baseName(t.Persister.Name), "Persister") }
+
+// readPersister finds the type that has ReadRaftState, in package raft or in a package that it imports. Its files in
+// package raft belong to the harness.
+func (t *Tree) readPersister(h *harness) error {
+	declared := strings.TrimPrefix(t.Make[indexOf(t.Make, Storage)].Type, "*")
+	for _, name := range []string{declared, "Persister"} {
+		if star, methods := methodsIn(h.all, name); methods["ReadRaftState"] != nil && (name == "Persister" || h.uses(name)) {
+			h.add(filter(h.all, func(f sourceFile) bool { return !h.isIn(f) && h.needsPersisterIn(f, name) })...)
+			if _, kept := methodsIn(h.files, name); kept["ReadRaftState"] != nil {
+				methods = kept // without those that the solution adds
+			}
+			t.Persister = Persister{Type{Name: star + name}, methods}
+			return t.readSaver()
+		}
+	}
+	for _, dir := range t.labImports(t.Raft) {
+		for _, name := range []string{declared[strings.Index(declared, ".")+1:], "Persister"} {
+			if star, methods := methodsIn(t.parseLibrary(dir), name); methods["ReadRaftState"] != nil {
+				if !isDir(filepath.Join(t.Src, "tester1")) {
+					t.moved["tester1"] = dir
+				}
+				t.Persister = Persister{importedType(star, path.Join(t.Import, dir), name), methods}
+				return t.readSaver()
+			}
+		}
+	}
+	return t.explainMissing(h, "passes a persister to Make, and Pontoon needs its method ReadRaftState, which no file declares")
+}
+
+// needsPersisterIn reports whether a file declares the persister, or a method of it that the harness or Pontoon calls.
+func (h *harness) needsPersisterIn(f sourceFile, name string) bool {
+	if containsAny(f.uses(), h.types) { // the student's file, whose methods may have any names
+		return f.declares(name)
+	}
+	called := namesIn(h.files).selectors
+	for _, method := range append([]string{"ReadRaftState", "ReadSnapshot", "RaftStateSize"}, savers...) {
+		called[method] = called[method] || f.isLibrary()
+	}
+	return f.declares(name) || slices.ContainsFunc(f.functions(name), func(fn *ast.FuncDecl) bool { return called[fn.Name.Name] })
+}
+
+func (t *Tree) readSaver() error {
+	i := slices.IndexFunc(savers, func(name string) bool { return t.Persister.Methods[name] != nil })
+	if i < 0 {
+		return fmt.Errorf("the persister of %s has none of the methods with which Pontoon can save: %s", t.Dir, strings.Join(savers, ", "))
+	}
+	t.Save = savers[i]
+	return nil
+}
+
+// methodsIn returns the methods of a type, and "*" unless it is an interface.
+func methodsIn(files []sourceFile, name string) (star string, methods map[string]*ast.FuncType) {
+	star, methods = "*", map[string]*ast.FuncType{}
+	for _, f := range files {
+		for _, fn := range f.functions(name) {
+			methods[fn.Name.Name] = fn.Type
+		}
+		for _, spec := range f.types() {
+			if body, ok := spec.Type.(*ast.InterfaceType); ok && spec.Name.Name == name {
+				star = ""
+				for _, field := range body.Methods.List {
+					if signature, ok := field.Type.(*ast.FuncType); ok {
+						methods[field.Names[0].Name] = signature
+					}
+				}
+			}
+		}
+	}
+	return star, methods
+}
 
 // PersisterCopies reports whether the harness's persister is known to copy the slices that it saves,
 // as the course's does since 2021. It reads the source, because students change and mix these files.

@@ -37,6 +37,9 @@ type Tree struct {
 	opened    string            // the directory that was given to Find
 	raftDigit byte              // Digit of package raft, if that is not the package to test
 
+	underlying map[string]string // of package raft's own names for integers, slices and channels
+	persisters []string          // the types that have ReadRaftState
+
 	// Modified says why the harness is not recognised; nil if it is. Then
 	// the harness files are unknown, and only the checkout's own code can be tested.
 	Modified error
@@ -62,6 +65,7 @@ type Tree struct {
 	// What a Raft or a service has to fit. Each is read from the declarations that
 	// are about it, because public checkouts mix the files of several years.
 	Make          []Parameter
+	Arguments     []Argument // what the harness passes to Make
 	Message       Message
 	Persister     Persister // until 2024, if Make takes one
 	Save          string    // the method by which a persister saves: the first of savers that it has
@@ -72,6 +76,7 @@ type Tree struct {
 	CondInstall   bool      // the harness calls Raft.CondInstallSnapshot (2021, 2022)
 	LosesSnapshot bool      // a crash may leave the state without its snapshot (early 2021)
 	WantsSnapshot bool      // after a restart, the harness gets the saved snapshot only from applyCh
+	ReadsEarly    bool      // Make can send on applyCh: the harness reads it already, or gives it a buffer
 	Server        string    // until 2024: the type of the package's servers, such as KVServer
 }
 

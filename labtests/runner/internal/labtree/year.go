@@ -35,6 +35,9 @@ func (t *Tree) readStandard() error {
 		err = t.recognise(h, labrpc)
 	}
 	t.RaftHarness, t.raftName = t.Harness, t.Package
+	if err == nil {
+		t.readArguments(h)
+	}
 	return err
 }
 

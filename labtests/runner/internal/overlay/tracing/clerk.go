@@ -24,7 +24,7 @@ func traceClerk(plan *rewrite.Plan) {
 	if at := slices.IndexFunc(plan.Below, func(below *rewrite.Files) bool { return below.Name == "kvsrv" }); at >= 0 && f.Name == "lock" {
 		f = plan.Below[at]
 	}
-	p := parse(f)
+	p := parse(f, plan.Tree)
 	var methods []token.Pos
 	p.EachFunction(func(file string, fn *ast.FuncDecl) {
 		params, results := fn.Type.Params.NumFields(), fn.Type.Results.NumFields()

@@ -25,7 +25,7 @@ func (p *parsed) traceHarness(impl string) {
 			if fn.Name.Name == "Fatalf" && rewrite.ReceiverOf(fn) == "Config" {
 				p.traceFatalf(name, fn)
 			}
-			if rewrite.ReceiverOf(fn) == "Persister" {
+			if rewrite.ReceiverOf(fn) == p.tree.PersisterName() {
 				p.traceSave(name, fn)
 			}
 			ast.Inspect(fn, func(n ast.Node) bool {
@@ -97,7 +97,12 @@ func (p *parsed) isApplyCh(x ast.Expr) bool {
 		return false
 	}
 	channel, ok := t.Underlying().(*types.Chan)
-	return ok && rewrite.IsNamed(channel.Elem(), "", "ApplyMsg")
+	if !ok {
+		return false
+	}
+	// The types of a course's own packages are not read. The hooks ignore the other channels of such types.
+	mayBeImported := channel.Elem() == types.Typ[types.Invalid] && p.tree.Message.Import != "" && !p.tree.RaftAPI
+	return mayBeImported || rewrite.IsNamed(channel.Elem(), "", p.tree.MessageName())
 }
 
 func (p *parsed) receive(channel, message ast.Expr) string {

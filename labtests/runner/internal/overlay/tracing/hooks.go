@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
 
@@ -38,13 +39,13 @@ func AddHooks(plan *rewrite.Plan, o Options) (untraced []string, err error) {
 			plan.Include(f)
 		}
 	}
-	if plan.RaftFiles != nil && !parse(plan.RaftFiles).traceRaft(o, plan.Tree.RaftHarness) {
+	if plan.RaftFiles != nil && !parse(plan.RaftFiles, plan.Tree).traceRaft(o) {
 		untraced = append(untraced, "no rule of Raft will be checked, because package raft has no constructor that takes the peers, the server's ID and applyCh, as the lab's Make does")
 	}
-	untraced = append(untraced, parse(labrpc).traceNetwork(plan.Tree.Processes(), o.OneProcess)...)
+	untraced = append(untraced, parse(labrpc, plan.Tree).traceNetwork(plan.Tree.Processes(), o.OneProcess)...)
 	traceClerk(plan)
 	for _, f := range plan.Packages() {
-		p := parse(f)
+		p := parse(f, plan.Tree)
 		if f != labrpc {
 			p.traceHarness(o.Label)
 		}
@@ -54,6 +55,9 @@ func AddHooks(plan *rewrite.Plan, o Options) (untraced []string, err error) {
 }
 
 // parsed adds this package's edits to a parsed package.
-type parsed struct{ *rewrite.Parsed }
+type parsed struct {
+	*rewrite.Parsed
+	tree *labtree.Tree
+}
 
-func parse(f *rewrite.Files) *parsed { return &parsed{f.Parse()} }
+func parse(f *rewrite.Files, tree *labtree.Tree) *parsed { return &parsed{f.Parse(), tree} }

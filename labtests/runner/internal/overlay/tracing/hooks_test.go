@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"pontoon.dev/labrun/internal/gotool"
+	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay/internal/testlab"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
@@ -72,11 +73,12 @@ func TestHooksCompileWhateverThePackageDeclares(t *testing.T) {
 	}
 	write("raft.go", source)
 	f := &rewrite.Files{Dir: dir, Name: "raft", Kept: []string{"raft.go"}}
-	if !parse(f).traceRaft(Options{Label: "a Raft"}, nil) {
+	tree := new(labtree.Tree)
+	if !parse(f, tree).traceRaft(Options{Label: "a Raft"}) {
 		t.Fatal("the constructor is not found")
 	}
-	untraced := parse(f).traceNetwork(false, false)
-	parse(f).traceHarness("a Raft")
+	untraced := parse(f, tree).traceNetwork(false, false)
+	parse(f, tree).traceHarness("a Raft")
 	f.Parse().ImportWhereUsed(hooked, HookPackage)
 	texts, err := f.Edited()
 	if err != nil || len(untraced) > 0 {

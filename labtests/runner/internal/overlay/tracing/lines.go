@@ -29,7 +29,7 @@ func AddLines(plan *rewrite.Plan, raftSources map[string]string) (edited bool) {
 		if !f.Own && (f != plan.RaftFiles || raftSources == nil) {
 			continue
 		}
-		p := parse(f)
+		p := parse(f, plan.Tree)
 		timers := p.timerNames()
 		for _, name := range p.Names() {
 			_, given := raftSources[name]

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"pontoon.dev/labrun/internal/gotool"
+	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay/internal/testlab"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
@@ -91,7 +92,7 @@ func TestLineEditsCompile(t *testing.T) {
 		}
 		write("raft.go", everyStatement)
 		f := &rewrite.Files{Dir: dir, Name: "raft", Kept: []string{"raft.go"}}
-		(&lineEditor{parsed: parse(f), name: "raft.go", text: []byte(everyStatement), raft: raft}).editFile()
+		(&lineEditor{parsed: parse(f, new(labtree.Tree)), name: "raft.go", text: []byte(everyStatement), raft: raft}).editFile()
 		texts, err := f.Edited()
 		if err != nil {
 			t.Fatal(err)

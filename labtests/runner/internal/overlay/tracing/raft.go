@@ -8,13 +8,14 @@ import (
 	"slices"
 	"strings"
 
+	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
 // traceRaft instruments a Raft's constructors and the methods that the harness calls.
-// It returns false if there is no constructor. Harness lists the harness's files.
-func (p *parsed) traceRaft(raft Options, harness []string) bool {
+// It returns false if there is no constructor.
+func (p *parsed) traceRaft(raft Options) bool {
 	constructed := false
 	p.EachFunction(func(file string, fn *ast.FuncDecl) {
 		constructed = p.traceConstructor(file, fn, raft) || constructed
@@ -28,35 +29,26 @@ func (p *parsed) traceRaft(raft Options, harness []string) bool {
 			starts = append(starts, fn.Name.Pos())
 		}
 	})
-	p.bypass(starts, harness)
+	p.bypass(starts, p.tree.RaftHarness)
 	return true
 }
 
-// traceConstructor instruments fn if it creates a Raft. A constructor may have any name,
-// and the parameters of the lab's Make in any order and among others.
+// traceConstructor instruments fn if it creates a Raft.
 func (p *parsed) traceConstructor(file string, fn *ast.FuncDecl, raft Options) bool {
-	params, _ := p.TypesOf(fn.Type.Params)
 	results, _ := p.TypesOf(fn.Type.Results)
-	if fn.Recv != nil || len(results) == 0 || fn.Name.Name != "Make" && !p.isRaftType(results[0]) {
+	if fn.Recv != nil || len(results) == 0 || (fn.Name.Name != "Make" && !p.isRaftType(results[0])) {
 		return false
 	}
-	peers := slices.IndexFunc(params, func(t string) bool { return strings.HasPrefix(t, "[]") && strings.HasSuffix(t, "ClientEnd") })
-	me := slices.Index(params, "int")
-	persister := slices.IndexFunc(params, func(t string) bool { return strings.HasSuffix(t, "Persister") })
-	applyCh := slices.IndexFunc(params, func(t string) bool { return strings.HasPrefix(t, "chan") && strings.HasSuffix(t, "ApplyMsg") })
-	saver := fmt.Sprint("p", persister)
-	switch {
-	case min(peers, me, persister, applyCh) >= 0:
-	case fn.Name.Name != "Make":
-		return false
-	case len(params) == 4 && (applyCh < 0 || applyCh == 3):
-		peers, me, saver, applyCh = 0, 1, "p2", 3 // the types have names of the Raft's own
-	case min(peers, me, applyCh) >= 0:
-		saver = "0" // the lab has no persister
-	default:
+	params := p.tree.Constructor(fn)
+	if params == nil {
 		return false
 	}
-	before := fmt.Sprintf("pontoonLife := %s.Make(%q, %s, p%d, p%d, %s, p%d); ", hooked, raft.Label, rewrite.BoolExpr(raft.IsPontoon), peers, me, saver, applyCh)
+	value := map[labtree.Role]string{labtree.Storage: "0"} // a lab may have no persister
+	for i, param := range params {
+		value[param.Role] = fmt.Sprint("p", i)
+	}
+	before := fmt.Sprintf("pontoonLife := %s.Make(%q, %s, %s, int(%s), %s, %s); ", hooked, raft.Label, rewrite.BoolExpr(raft.IsPontoon),
+		value[labtree.Peers], value[labtree.Me], value[labtree.Storage], value[labtree.ApplyCh])
 	return p.Wrap(file, fn, len(params), len(results), before, "pontoonLife.Is(r0); ")
 }
 
@@ -78,6 +70,7 @@ func (p *parsed) traceMethod(file string, fn *ast.FuncDecl) bool {
 	results, _ := p.TypesOf(fn.Type.Results)
 	form, optional := fn.Name.Name+" "+strings.Join(results, " "), 0
 	if p.isRaftType(rewrite.ReceiverOf(fn)) {
+		form = fn.Name.Name + " " + strings.Join(p.resultKinds(fn), " ")
 		if fn.Name.Name == "Snapshot" || fn.Name.Name == "Kill" {
 			form = fn.Name.Name + " " // the tests ignore their results
 		}
@@ -87,17 +80,34 @@ func (p *parsed) traceMethod(file string, fn *ast.FuncDecl) bool {
 	}
 	switch form {
 	case "Start int int bool":
-		return p.Wrap(file, fn, 1+optional, 3, "pontoonCommand := "+hooked+".Start(self, p0); ", hooked+".Propose(self, pontoonCommand, r0, r1, r2); ")
+		return p.Wrap(file, fn, 1+optional, 3, "pontoonCommand := "+hooked+".Start(self, p0); ", hooked+".Propose(self, pontoonCommand, int(r0), int(r1), r2); ")
 	case "GetState int bool":
-		return p.Wrap(file, fn, optional, 2, enter("GetState", "0"), hooked+".State(self, pontoonCall, r0, r1); ")
+		return p.Wrap(file, fn, optional, 2, enter("GetState", "0"), hooked+".State(self, pontoonCall, int(r0), r1); ")
 	case "Snapshot ":
-		return p.Wrap(file, fn, 2+optional, len(results), hooked+".SnapshotData(self, p1); "+enter("Snapshot", "p0"), leave("Snapshot"))
+		return p.Wrap(file, fn, 2+optional, len(results), hooked+".SnapshotData(self, p1); "+enter("Snapshot", "int(p0)"), leave("Snapshot"))
 	case "CondInstallSnapshot bool":
-		return p.Wrap(file, fn, 3+optional, 1, enter("CondInstallSnapshot", "p1"), leave("CondInstallSnapshot"))
+		return p.Wrap(file, fn, 3+optional, 1, enter("CondInstallSnapshot", "int(p1)"), leave("CondInstallSnapshot"))
 	case "Kill ":
 		return p.Wrap(file, fn, optional, len(results), hooked+".Kill(self); "+enter("Kill", "0"), leave("Kill"))
 	}
 	return false
+}
+
+// resultKinds returns the types of a function's results, with int for every integer type.
+func (p *parsed) resultKinds(fn *ast.FuncDecl) (kinds []string) {
+	if fn.Type.Results == nil {
+		return nil
+	}
+	for _, field := range fn.Type.Results.List {
+		kind := p.Source(field.Type)
+		if t := p.Info.TypeOf(field.Type); t != nil {
+			if basic, ok := t.Underlying().(*types.Basic); ok && basic.Info()&types.IsInteger != 0 {
+				kind = "int"
+			}
+		}
+		kinds = append(kinds, slices.Repeat([]string{kind}, max(1, len(field.Names)))...)
+	}
+	return kinds
 }
 
 func enter(method, index string) string {
