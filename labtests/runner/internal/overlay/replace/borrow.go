@@ -23,31 +23,69 @@ import (
 // need in turn. If all of it is not to be had nothing is copied, and go says
 // what is missing. The candidates are other files that may stay.
 func (f *sorter) borrow(harness, candidates []string) {
-	own := maps.Clone(f.Texts)
-	var lenders []*lender
-	if slices.Contains(f.wanted, "Config") { // of the controller: what is called of it is not known here
-		lenders = f.lenders(slices.Concat(harness, candidates))
-		for _, l := range lenders {
-			if l.lent = l.methods("Config"); l.lent != nil {
-				f.addCopy(l)
+	if f.Texts["util.go"] != utilText {
+		f.borrowFrom(harness, candidates)
+		return
+	}
+	theirs := f.withoutPrinter()
+	lenders := theirs.borrowFrom(harness, candidates)
+	if lenders == nil {
+		return
+	}
+	// Pontoon's printer stays if it fits better, or as well while the checkout's may depend on the replaced Make.
+	ownErrors, theirErrors := f.countBroken(harness, candidates), theirs.countBroken(harness, candidates)
+	if theirErrors < ownErrors || (theirErrors == ownErrors && (ownErrors > 0 || !needsSetUp(lenders))) {
+		*f.Files = *theirs.Files
+	}
+}
+
+// withoutPrinter returns a copy of f without Pontoon's Debug and DPrintf, so that the checkout's own are missing.
+func (f *sorter) withoutPrinter() *sorter {
+	files := *f.Files
+	files.Texts = maps.Clone(f.Texts)
+	if files.Texts["util.go"] == utilText {
+		files.Texts["util.go"] = "package " + f.Name + "\n"
+	}
+	return &sorter{&files, f.wanted, f.keepInit}
+}
+
+// countBroken returns the number of files that do not type-check. Those of the harness count more than all others.
+func (f *sorter) countBroken(harness, candidates []string) int {
+	ofHarness := len(f.complaints(harness, candidates, anyError))
+	return ofHarness*len(candidates) + len(f.complaints(slices.Concat(harness, candidates), nil, anyError))
+}
+
+// needsSetUp reports whether a variable was lent that does not get its value in its declaration.
+func needsSetUp(lenders []*lender) bool {
+	for _, l := range lenders {
+		for _, loan := range l.lent {
+			if variable, ok := loan.node.(*ast.ValueSpec); ok && variable.Values == nil {
+				return true
 			}
 		}
 	}
-	if lenders == nil {
-		if f.missing(harness, candidates) == "" {
-			return
-		}
-		lenders = f.lenders(slices.Concat(harness, candidates))
-		if f.Texts["util.go"] == utilText {
-			// The student's Debug may be a function.
-			f.Texts["util.go"] = "package " + f.Name + "\n"
+	return false
+}
+
+// borrowFrom copies what is missing, and returns the lenders. It returns nil if it has copied nothing.
+func (f *sorter) borrowFrom(harness, candidates []string) []*lender {
+	wantsConfig := slices.Contains(f.wanted, "Config") // of the controller: what is called of it is not known here
+	if !wantsConfig && f.missing(harness, candidates) == "" {
+		return nil
+	}
+	own, lenders := maps.Clone(f.Texts), f.lenders(slices.Concat(harness, candidates))
+	for _, l := range lenders {
+		if methods := l.methods("Config"); wantsConfig && methods != nil {
+			l.lent = methods
+			f.addCopy(l)
 		}
 	}
 	if !f.borrowMissing(lenders, harness, candidates) {
 		f.Texts, f.Added = own, nil
-		return
+		return nil
 	}
 	f.borrowInits(lenders, harness, candidates)
+	return lenders
 }
 
 // borrowMissing copies declarations until no name is missing. It reports whether the lenders had them all.

@@ -37,12 +37,12 @@ func (r Raft) planAdapter(tree *labtree.Tree, wishes []wish, wanted []string, ke
 		return strings.HasSuffix(name, "_test.go") && !tree.OfRaft() // go does not compile it
 	})
 	if tree.OfRaft() && !f.callsMake(harness) {
-		return nil, refusal(tree, "starts its servers without calling Make, which is the only constructor that "+r.Label()+" has")
+		return nil, refusal(tree, "starts its servers without calling Make, which is the only constructor that "+r.Label()+" has", "call Make")
 	}
 	if tree.Year < 2025 && f.misfit(harness, anyError) != "" {
 		s, own := shapeOf(tree), readOwnRaft(tree)
 		if missing := s.addMembers(parse(f.Files).unknownMembers(harness, s.ApplyMsg), r, own); missing != nil {
-			return nil, refusal(tree, "uses "+strings.Join(missing, ", ")+", which "+r.Label()+" does not have")
+			return nil, refusal(tree, "uses "+strings.Join(missing, ", ")+", which "+r.Label()+" does not have", "remove that use")
 		}
 		if f.misfit(harness, aboutTypes) != "" {
 			s.useOwnTypes(own)
@@ -51,7 +51,7 @@ func (r Raft) planAdapter(tree *labtree.Tree, wishes []wish, wanted []string, ke
 			return nil, err
 		}
 		if why := f.misfit(harness, aboutCalls); why != "" {
-			return nil, refusal(tree, "calls a method in a form that "+r.Label()+" does not have ("+why+")")
+			return nil, refusal(tree, "calls a method in a form that "+r.Label()+" does not have ("+why+")", "remove that call or give it the lab's form")
 		}
 	}
 	for _, p := range tree.Make {
@@ -62,8 +62,9 @@ func (r Raft) planAdapter(tree *labtree.Tree, wishes []wish, wanted []string, ke
 	return f.Files, nil
 }
 
-func refusal(tree *labtree.Tree, need string) error {
-	return fmt.Errorf("the harness in %s %s: labrun test -impl own runs it on the checkout's own Raft", tree.Raft, need)
+// refusal says what the harness needs, and which edit lets it do without.
+func refusal(tree *labtree.Tree, need, remedy string) error {
+	return fmt.Errorf("the harness in %s %s: %s, or test your own Raft with labrun test -impl own", tree.Raft, need, remedy)
 }
 
 // These match the errors of go/types.

@@ -68,7 +68,7 @@ func TestAdapterFitsTheHarness(t *testing.T) {
 func TestRefusalNamesWhatPontoonLacks(t *testing.T) {
 	const own = "type Peer struct{}; func NewPeer() *Peer { return nil }; func (rf *Raft) GetState() (term, leader int, leads bool)"
 	for test, want := range map[string]string{
-		"Make(nil, 0, nil).AddServer(3)":                   "uses Raft.AddServer (lab_test.go:4), which Pontoon does not have",
+		"Make(nil, 0, nil).AddServer(3)":                   "uses Raft.AddServer (lab_test.go:4), which Pontoon does not have: remove that use",
 		"Make(nil, 0, nil); _ = ApplyMsg{}.Hash":           "uses ApplyMsg.Hash",
 		"rf := Make(nil, 0, nil); rf.Start(1, 2)":          "too many arguments in call to rf.Start",
 		"rf := Make(nil, 0, nil); _, _, _ = rf.GetState()": "rf.GetState returns 2 values",
@@ -88,5 +88,28 @@ func TestFurtherTestFilesBorrowOrNameTheirTests(t *testing.T) {
 	f := plan(t, tree).Tested
 	if !slices.Contains(f.Kept, "b_test.go") || len(f.Broken) != 1 || !strings.HasSuffix(f.Broken[0], "do not run: TestLog2B") {
 		t.Errorf("kept %v; %q", f.Kept, f.Broken)
+	}
+}
+
+func TestCheckoutsOwnPrinterComesFirst(t *testing.T) {
+	const usual, logged = "func DPrintf(format string, a ...any) {}", "var out *Raft; func DPrintf(format string, a ...any) { _ = *out }"
+	for _, c := range []struct {
+		call, own  string
+		isBorrowed bool
+	}{
+		{`DPrintf(2, "x")`, "func DPrintf(level int, format string) {}", true},
+		{`DPrintf(2, "x")`, "var verbosity int; func DPrintf(level int, format string) { _ = verbosity }", true},
+		{`_, _ = DPrintf("x")`, "func DPrintf(format string) (int, error) { return 0, nil }", true},
+		{`_ = Debug > 0`, "const Debug = 0", true},
+		{`DPrintf("x")`, usual, true},
+		{`DPrintf("x")`, logged, false}, // only the replaced Make may set its variable
+		{`DPrintf("x")`, "func DPrintf(format string) { halfWritten() }", false},
+		{`DPrintf("x")`, "func DPrintf(format string) { _ = Raft{}.log }", false},
+		{`DPrintf("x")`, "", false},
+	} {
+		f := &sorter{Files: plan(t, smallLab(t, "Make(nil, 0, nil); "+c.call, "", c.own)).Tested}
+		if why := f.misfit([]string{"lab_test.go"}, anyError); why != "" || slices.Contains(f.Added, "pontoon_mine.go") != c.isBorrowed {
+			t.Errorf("%s with %s: added %v; %s", c.call, c.own, f.Added, why)
+		}
 	}
 }

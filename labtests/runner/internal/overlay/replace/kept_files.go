@@ -88,7 +88,7 @@ func (f *sorter) furtherBorrowers(borrowers, candidates []string) []string {
 	var further []string
 	for _, name := range candidates {
 		hasPart := slices.ContainsFunc(labtree.TestsIn(f.Dir, name), func(test labtree.Test) bool { return test.Part != "" })
-		if !hasPart || slices.Contains(borrowers, name) || f.missing([]string{name}, slices.Concat(f.Kept, candidates)) == "" {
+		if !hasPart || slices.Contains(borrowers, name) || f.withoutPrinter().missing([]string{name}, slices.Concat(f.Kept, candidates)) == "" {
 			continue
 		}
 		files := *f.Files
