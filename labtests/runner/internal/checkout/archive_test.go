@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+
+	"pontoon.dev/labrun/internal/cli"
 )
 
 // archiveOf makes a .tar.gz file of some files with one text.
@@ -81,20 +83,35 @@ func TestOlderCheckoutUsesTheBundledScenarios(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	t.Setenv("HOME", t.TempDir())
 	defer func(old []byte) { archive = old }(archive)
-	archive = archiveOf(t, "text", newestScenarios)
+	archive = archiveOf(t, "text", "go-shim/go.mod")
+	bundled, err := unpacked(archive)
+	if err != nil {
+		t.Fatal(err)
+	}
 	current, err := Find("")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if root, err := WithScenarios(current); err != nil || root != current {
-		t.Errorf("this checkout is replaced by %s: %v", root, err)
+	withFile := func(text, name string) string {
+		dir, err := unpacked(archiveOf(t, text, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return dir
 	}
-	older, err := unpacked(archiveOf(t, "release 0.1.6", "go-shim/lab/conformance/rig/pauses.go"))
-	if err != nil {
-		t.Fatal(err)
+	release := func(number string) string {
+		return withFile("[workspace.package]\nversion = \""+number+"\"\nrust-version = \"1.80\"\n", "Cargo.toml")
 	}
-	root, err := WithScenarios(older)
-	if text, missing := os.ReadFile(filepath.Join(root, newestScenarios)); err != nil || string(text) != "text" {
-		t.Errorf("an older checkout gets %s: %v, %v", root, err, missing)
+	for root, isOlder := range map[string]bool{
+		current: false, bundled: false, release(cli.Release): false, release("0.100.0"): false,
+		release("0.1.9"): true, release("0.1.0"): true, withFile("another labrun's", "go-shim/go.mod"): true,
+	} {
+		want := root
+		if isOlder {
+			want = bundled
+		}
+		if got, err := WithScenarios(root); err != nil || got != want || IsOlder(root) != isOlder {
+			t.Errorf("%s: got %s, %v, want %s", root, got, err, want)
+		}
 	}
 }

@@ -7,13 +7,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+
+	"golang.org/x/mod/semver"
+
+	"pontoon.dev/labrun/internal/cli"
 )
 
 // errNone means that no checkout was named or found.
 var errNone = errors.New("no Pontoon checkout (with go-shim and labtests in it) above the working directory: set -root or PONTOON_ROOT to one")
-
-// newestScenarios is a file of the scenarios that release 0.1.7 does not have.
-const newestScenarios = "go-shim/lab/conformance/schedule.go"
 
 // Files returns the real path of a directory with go-shim and labtests in it: the
 // Pontoon checkout that Find finds, else the copy that is bundled with labrun.
@@ -25,14 +27,30 @@ func Files(given string) (string, error) {
 	return root, err
 }
 
-// WithScenarios returns root, unless it is of a release that lacks some of this labrun's scenarios. It then
-// returns the copy that is bundled with labrun, if there is one.
+// WithScenarios returns root, unless it is of an older release, which may lack some of this labrun's scenarios.
+// It then returns the copy that is bundled with labrun, if there is one.
 func WithScenarios(root string) (string, error) {
-	_, err := os.Stat(filepath.Join(root, newestScenarios))
-	if errors.Is(err, os.ErrNotExist) && len(archive) > 0 {
+	if IsOlder(root) && len(archive) > 0 {
 		return unpacked(archive)
 	}
 	return root, nil
+}
+
+// workspaceVersion matches the release number in Pontoon's Cargo.toml.
+var workspaceVersion = regexp.MustCompile(`(?m)^version = "([^"]+)"`)
+
+// IsOlder reports whether the files in root are of an earlier release than this labrun.
+// The bundled files have no version, so those of another labrun count as older.
+func IsOlder(root string) bool {
+	manifest, _ := os.ReadFile(filepath.Join(root, "Cargo.toml")) // the bundled files have none
+	if match := workspaceVersion.FindSubmatch(manifest); match != nil {
+		return semver.Compare("v"+string(match[1]), "v"+cli.Release) < 0
+	}
+	if len(archive) == 0 {
+		return true
+	}
+	own, err := unpacked(archive)
+	return err != nil || own != root
 }
 
 // Find returns the real path of the Pontoon checkout: given, or $PONTOON_ROOT,
