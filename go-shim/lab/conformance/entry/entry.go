@@ -1,7 +1,7 @@
 //go:build go1.25
 
 // Package entry connects the conformance scenarios to a lab's test binary. labrun, Pontoon's test
-// runner, adds a test to the student's Raft package, and that test calls [Run]. It also inserts a
+// runner, adds a test to the student's Raft package, and that test calls [RunLab]. It also inserts a
 // call of [Call] into labrpc, the lab's RPC package.
 //
 // The package is a part of labrun, and its API can change in any release.
@@ -29,8 +29,12 @@ import (
 // The last three arguments become the Make, Year and CondInstall fields of a [rig.Lab]. The
 // argument impl names the Raft implementation in the trace.
 func Run(t *testing.T, impl string, constructor any, year int, condInstall bool) {
-	lab := rig.Lab{Make: constructor, Year: year, CondInstall: condInstall}
-	if year >= 2026 {
+	RunLab(t, impl, rig.Lab{Make: constructor, Year: year, CondInstall: condInstall})
+}
+
+// RunLab is [Run] for a lab that is described in full, apart from its NewProcess.
+func RunLab(t *testing.T, impl string, lab rig.Lab) {
+	if lab.Year >= 2026 {
 		lab.NewProcess = simulateProcesses()
 	}
 	lines.BeforeDelivery = sending

@@ -48,7 +48,7 @@ type Cluster struct {
 // of each step and result to the journal callback, and reports its network activity to the tracer.
 // New returns nil if the Raft lacks the interface that the lab requires.
 func New(lab Lab, n int, tracer Tracer, journal func(Record)) *Cluster {
-	constructor, err := newConstructor(lab.Make)
+	constructor, err := newConstructor(lab)
 	if err != nil {
 		journal(Record{Kind: Unusable, Text: err.Error()})
 		return nil

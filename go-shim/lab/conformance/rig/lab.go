@@ -3,6 +3,7 @@ package rig
 import (
 	"fmt"
 	"reflect"
+	"slices"
 )
 
 // Lab describes the Raft implementation to test and the lab that it was written for. This package
@@ -17,7 +18,29 @@ type Lab struct {
 	// separate processes, as in 2026. If it is nil, a server is crashed by calling its Raft's Kill
 	// method.
 	NewProcess func() Process
+	// ReadsEarly is true if the harness lets Make send on applyCh. Before 2022 that is assumed.
+	ReadsEarly bool
+	// Arguments lists what the lab's harness passes to Make. If it is empty, the types of Make's
+	// parameters must show what they are.
+	Arguments []Argument
 }
+
+// Argument is an argument of the Raft's constructor.
+type Argument struct {
+	// Role is "peers", "me", "persister" or "applyCh". Any other value means an additional argument.
+	Role string
+	// New returns an additional argument for the server with the given index, or an empty persister.
+	// If it is nil, the argument is a zero value, or for a persister a pointer to one.
+	New func(me int) any
+}
+
+// The roles of the arguments that the cluster provides.
+const (
+	peersRole     = "peers"
+	meRole        = "me"
+	persisterRole = "persister"
+	applyChRole   = "applyCh"
+)
 
 // Process is a simulated process: the set of goroutines of one server, which all stop when the
 // server crashes.
@@ -30,14 +53,16 @@ type Process struct {
 
 // constructor is Make with the types of its parameters, which may have any order.
 type constructor struct {
-	make               reflect.Value
-	peers, me, message reflect.Type
-	persister          reflect.Type // nil if the lab has none
+	make           reflect.Value
+	arguments      []Argument
+	peers, message reflect.Type
+	persister      reflect.Type  // nil if the lab has none
+	makePersister  func(int) any // may be nil
 }
 
-func newConstructor(function any) (*constructor, error) {
-	t := reflect.TypeOf(function)
-	m := &constructor{make: reflect.ValueOf(function)}
+func newConstructor(lab Lab) (*constructor, error) {
+	t := reflect.TypeOf(lab.Make)
+	m := &constructor{make: reflect.ValueOf(lab.Make), arguments: lab.Arguments}
 	if t.Kind() != reflect.Func || t.NumOut() == 0 || !m.readParameters(t) {
 		return nil, fmt.Errorf("Make must take the lab's peers, me, persister (if the lab has one) and applyCh, but it is a %v", t)
 	}
@@ -55,22 +80,49 @@ func newConstructor(function any) (*constructor, error) {
 
 // readParameters reports whether the cluster has a value for each parameter that Make requires.
 func (m *constructor) readParameters(function reflect.Type) bool {
-	pointsToStruct := func(t reflect.Type) bool { return t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct }
-	for i := range requiredParameters(function) {
-		switch t := function.In(i); {
-		case m.peers == nil && t.Kind() == reflect.Slice && pointsToStruct(t.Elem()) && t.Elem().Elem().Name() == "ClientEnd":
+	if len(m.arguments) == 0 {
+		m.arguments = argumentsByType(function)
+	}
+	hasTooMany := len(m.arguments) > function.NumIn() && !function.IsVariadic()
+	if hasTooMany || len(m.arguments) < requiredParameters(function) {
+		return false
+	}
+	hasIndex := false
+	for i, argument := range m.arguments {
+		switch t := parameter(function, i); {
+		case argument.Role == peersRole && t.Kind() == reflect.Slice && pointsToStruct(t.Elem()):
 			m.peers = t
-		case m.me == nil && isInteger(t):
-			m.me = t
-		case m.persister == nil && pointsToStruct(t):
-			m.persister = t
-		case m.message == nil && t.Kind() == reflect.Chan && t.Elem().Kind() == reflect.Struct:
-			m.message = t.Elem()
-		default:
+		case argument.Role == meRole && isInteger(t):
+			hasIndex = true
+		case argument.Role == persisterRole && (argument.New != nil || pointsToStruct(t)):
+			m.persister, m.makePersister = t, argument.New
+		case argument.Role == persisterRole:
 			return false
+		case argument.Role == applyChRole && t.Kind() == reflect.Chan && t.Elem().Kind() == reflect.Struct:
+			m.message = t.Elem()
 		}
 	}
-	return m.peers != nil && m.me != nil && m.message != nil
+	return m.peers != nil && hasIndex && m.message != nil
+}
+
+func pointsToStruct(t reflect.Type) bool {
+	return t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct
+}
+
+// argumentsByType is for the callers that give no [Lab.Arguments], such as labrun before release 0.1.10.
+func argumentsByType(function reflect.Type) (arguments []Argument) {
+	roles := map[reflect.Kind]string{reflect.Slice: peersRole, reflect.Pointer: persisterRole, reflect.Chan: applyChRole}
+	for i := range requiredParameters(function) {
+		argument := Argument{Role: roles[function.In(i).Kind()]}
+		if isInteger(function.In(i)) {
+			argument.Role = meRole
+		}
+		if argument.Role == "" || slices.ContainsFunc(arguments, func(a Argument) bool { return a.Role == argument.Role }) {
+			return nil
+		}
+		arguments = append(arguments, argument)
+	}
+	return arguments
 }
 
 // RequirePersister ends the scenario as [Cluster.AppliesIf] does if Make takes no persister.
@@ -97,21 +149,34 @@ func (m *constructor) newPersister() persister {
 	if m.persister == nil {
 		return persister{reflect.ValueOf(noPersister{})}
 	}
+	if m.makePersister != nil {
+		return persister{reflect.ValueOf(m.makePersister(0))}
+	}
 	return persister{reflect.New(m.persister.Elem())}
 }
 
 func (m *constructor) call(ends reflect.Value, me int, p persister, applyCh reflect.Value) (*raft, error) {
-	args := make([]reflect.Value, requiredParameters(m.make.Type()))
-	for i := range args {
-		switch m.make.Type().In(i) {
-		case m.peers:
-			args[i] = ends
-		case m.me:
-			args[i] = reflect.ValueOf(me).Convert(m.me)
-		case m.persister:
-			args[i] = p.value
+	args := make([]reflect.Value, len(m.arguments))
+	for i, argument := range m.arguments {
+		var value reflect.Value
+		switch argument.Role {
+		case peersRole:
+			value = ends
+		case meRole:
+			value = reflect.ValueOf(me)
+		case persisterRole:
+			value = p.value
+		case applyChRole:
+			value = applyCh
 		default:
-			args[i] = applyCh
+			if argument.New != nil {
+				value = reflect.ValueOf(argument.New(me))
+			}
+		}
+		if t := parameter(m.make.Type(), i); value.IsValid() {
+			args[i] = value.Convert(t)
+		} else {
+			args[i] = reflect.Zero(t)
 		}
 	}
 	return bindRaft(m.make.Call(args)[0].Interface(), me)

@@ -109,7 +109,7 @@ func (s *Server) ResumeService() {
 // serve reads applyCh as the lab's harness does.
 func (in *incarnation) serve(applyCh reflect.Value) {
 	c := in.c
-	if c.Lab.Year >= 2022 {
+	if c.Lab.Year >= 2022 && !c.Lab.ReadsEarly {
 		c.unlocked(func() { <-in.made })
 	}
 	for {

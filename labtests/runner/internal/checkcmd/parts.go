@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"pontoon.dev/go-shim/lab/conformance"
 
@@ -93,5 +94,13 @@ func verdict(results []*result) (status, reason string) {
 
 // whyUnreached returns why a run did not get to the end of its scenario.
 func (r *result) whyUnreached() string {
-	return cmp.Or(r.unreached, r.unfinished, r.unusable, "the process ended during the set-up")
+	return cmp.Or(r.unreached, r.unfinished, r.unusable, r.whyNotStarted(), "the process ended during the set-up")
+}
+
+// aboutMissingFile returns an addition to the Raft's last words if they say that a file is missing.
+func aboutMissingFile(words string) string {
+	if !strings.Contains(words, "no such file") {
+		return ""
+	}
+	return " (the scenarios run in a copy of the package's directory, without Go files, other packages and large files)"
 }

@@ -101,8 +101,8 @@ func (report *Report) add(tree *labtree.Tree, scenarios []*conformance.Scenario,
 		report.addFinding(f)
 	}
 	for _, r := range results {
-		if r.unfinished != "" {
-			report.Unfinished = append(report.Unfinished, UnfinishedRun{r.scenario.Name, r.seed, r.unfinished})
+		if why := cmp.Or(r.unfinished, r.whyNotStarted()); why != "" {
+			report.Unfinished = append(report.Unfinished, UnfinishedRun{r.scenario.Name, r.seed, why})
 		}
 	}
 	for _, s := range scenarios {
@@ -127,6 +127,8 @@ func (report *Report) countSchedules(results []*result) {
 		switch {
 		case r.firstFault() != nil:
 			record.Failed++
+		case r.whyNotStarted() != "":
+			report.Unfinished = append(report.Unfinished, UnfinishedRun{r.scenario.Name, r.seed, r.whyNotStarted()})
 		case r.unfinished != "":
 			record.Unfinished = append(record.Unfinished, UnfinishedRun{r.scenario.Name, r.seed, r.unfinished})
 		case !r.passed:

@@ -35,6 +35,7 @@ type result struct {
 	exempt       bool   // it gave up because it does not apply to this Raft
 	unfinished   string // why it did not, if labrun gave up
 	unusable     string // why no scenario can run
+	isMissing    bool   // the process ended normally without running the scenario
 }
 
 // observation is something wrong that a run saw.
@@ -102,12 +103,14 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 	r.hasEnded = ended
 	switch {
 	case ended:
+	case len(journal) == 0 && run.Ended && !run.Failed():
+		r.isMissing = true
 	case run.Late:
 		r.unfinished = "the run exceeded -timeout on the wall clock"
 	case run.Obstacle != "":
 		r.unfinished = "the Raft cannot run in virtual time: " + run.Obstacle
 	case run.Ended || run.How() == "hang" || run.Wall == 0 || strings.HasSuffix(run.Reason, "signal: killed"):
-		r.unfinished = cmp.Or(run.Failure.Text, run.Reason)
+		r.unfinished = cmp.Or(run.Failure.Text, run.Reason, "the process ended before the scenario did")
 	case !started:
 		r.unusable = "the process ended before the first call of Make returned: " + run.Failure.Text
 	default:
@@ -117,6 +120,18 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 		r.observations = slices.DeleteFunc(r.observations, func(o observation) bool { return o.inSetUp })
 	}
 	return r
+}
+
+// whyNotStarted returns why the run could not start its scenario, or "".
+func (r *result) whyNotStarted() string {
+	switch {
+	case r.isMissing:
+		return "the compiled tests do not have this scenario"
+	case r.scenario.Servers%2 == 0:
+		return "" // the labs have no such cluster, so Make may reject it
+	default:
+		return r.unusable
+	}
 }
 
 // clean reports whether the run passed and saw nothing wrong.

@@ -17,6 +17,7 @@ import (
 	"pontoon.dev/go-shim/lab/conformance/rig"
 	"pontoon.dev/go-shim/trace"
 
+	"pontoon.dev/labrun/internal/mirror"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/testcmd"
 	"pontoon.dev/labrun/internal/virtual"
@@ -35,7 +36,7 @@ type runner struct {
 	quiet       bool    // it prints no progress and writes no pages
 
 	readOnce sync.Once
-	workdir  *workdir
+	workdir  *mirror.Workdir
 
 	mu          sync.Mutex // guards the rest, and the results of a batch or a series
 	warned      []string
@@ -114,9 +115,9 @@ func (r *runner) start(ctx context.Context, dir, scenarios string, settings ...s
 	if r.budget.spent() {
 		return virtual.Outcome{Verdict: virtual.Stopped}
 	}
-	r.readOnce.Do(func() { r.workdir = readWorkdir(r.binary.Src, r.binary.Dir) })
+	r.readOnce.Do(func() { r.workdir = mirror.ReadWorkdir(r.binary.Src, r.binary.Dir) })
 	var err error
-	if program.Dir, err = r.workdir.copyTo(filepath.Join(dir, "checkout")); err != nil {
+	if program.Dir, err = r.workdir.CopyTo(filepath.Join(dir, "checkout")); err != nil {
 		return virtual.Outcome{Verdict: virtual.Fail, Reason: "labrun cannot create a working directory: " + err.Error()}
 	}
 	defer os.Rename(filepath.Join(program.Dir, rig.JournalFile), filepath.Join(dir, rig.JournalFile))

@@ -5,8 +5,10 @@ import (
 	"go/ast"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
+	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 	"pontoon.dev/labrun/internal/overlay/workspace"
 	"pontoon.dev/labrun/internal/virtual"
@@ -14,18 +16,23 @@ import (
 
 const (
 	conformancePackage = workspace.ShimModule + "/lab/conformance/entry"
-	// conformanceEntry replaces the file of [virtual.Entry], and has the same test.
-	conformanceEntry = `package %s
-
-import (
-	"testing"
-
-	%q
+	rigPackage         = workspace.ShimModule + "/lab/conformance/rig"
 )
 
-func TestPontoonVirtual(t *testing.T) { entry.Run(t, %q, Make, %d, %s) }
-`
-)
+// conformanceEntry returns the file that replaces that of [virtual.Entry], with the same test.
+func (o *Overlay) conformanceEntry(year int) (string, error) {
+	const file = "package %s\n\nimport (\n\t%s\n)\n\nfunc TestPontoonVirtual(t *testing.T) { %s }\n"
+	imports := []string{`"testing"`, strconv.Quote(conformancePackage)}
+	label, condInstall := o.Raft.Label(), rewrite.BoolExpr(o.Tree.CondInstall)
+	run := fmt.Sprintf("entry.Run(t, %q, Make, %d, %s)", label, year, condInstall)
+	if !checkout.IsOlder(filepath.Dir(o.Shim)) {
+		needed, arguments := o.Tree.ArgumentsSource()
+		imports = slices.Concat(imports, needed, []string{strconv.Quote(rigPackage)})
+		run = fmt.Sprintf("entry.RunLab(t, %q, rig.Lab{Make: Make, Year: %d, CondInstall: %s, ReadsEarly: %s, Arguments: []rig.Argument{%s}})",
+			label, year, condInstall, rewrite.BoolExpr(o.Tree.ReadsEarly), arguments)
+	}
+	return rewrite.PrefixImports(fmt.Sprintf(file, o.Name, strings.Join(imports, "\n\t"), run))
+}
 
 // AddConformance adds the scenarios of labrun check to the Raft package, and routes labrpc's
 // calls to their network. The scenarios treat the Raft as the harness of year does. Call it
@@ -51,16 +58,20 @@ func (o *Overlay) AddConformance(year int) error {
 	}
 	p.Import(file, p.Offset(p.Syntax[file].Name.End()), entryName, conformancePackage)
 	p.Insert(file, p.Offset(call.Body.Lbrace)+1, fmt.Sprintf(" if ok, ours := %s.Call(%s); ours { return ok };", entryName, strings.Join(names, ", ")))
-	reportSavesAndLocks(o.plan.Tested)
+	reportSavesAndLocks(o.plan.Tested, o.Tree.PersisterName())
 	if tester := o.tester(year); tester != nil {
-		reportSavesAndLocks(tester)
+		reportSavesAndLocks(tester, o.Tree.PersisterName())
 		muteAnnotations(tester)
 	}
 
 	if _, constructor := o.plan.Tested.Parse().Function("", "Make"); constructor == nil {
 		return fmt.Errorf("cannot run the scenarios: package %s has no function Make", o.Name)
 	}
-	return o.Add(virtual.EntryName, fmt.Sprintf(conformanceEntry, o.Name, conformancePackage, o.Raft.Label(), year, rewrite.BoolExpr(o.Tree.CondInstall)))
+	text, err := o.conformanceEntry(year)
+	if err != nil {
+		return err
+	}
+	return o.Add(virtual.EntryName, text)
 }
 
 // tester returns the package of the harness, which exists since 2025, or another that has the persister, or nil.

@@ -14,14 +14,14 @@ import (
 const entryName = rewrite.Prefix + "entry"
 
 // reportSavesAndLocks lets the scenarios crash a server after a save, and hold its goroutines before a lock.
-func reportSavesAndLocks(files *rewrite.Files) {
+func reportSavesAndLocks(files *rewrite.Files, persisterType string) {
 	p := files.Parse()
 	insert := func(file string, offset int, format, argument string) {
 		p.Import(file, p.Offset(p.Syntax[file].Name.End()), entryName, conformancePackage)
 		p.Insert(file, offset, fmt.Sprintf(format, entryName, argument))
 	}
 	p.EachFunction(func(file string, fn *ast.FuncDecl) {
-		if persister := savingPersister(fn); persister != "" {
+		if persister := savingPersister(fn, persisterType); persister != "" {
 			// The first deferred call runs last, when the persister is unlocked.
 			insert(file, p.Offset(fn.Body.Lbrace)+1, " defer %s.Saved(%s);", persister)
 		}
@@ -36,9 +36,9 @@ func reportSavesAndLocks(files *rewrite.Files) {
 	})
 }
 
-// savingPersister returns the name of the receiver if fn is a method that saves to the lab's Persister.
-func savingPersister(fn *ast.FuncDecl) string {
-	if rewrite.ReceiverOf(fn) != "Persister" || !strings.HasPrefix(fn.Name.Name, "Save") {
+// savingPersister returns the name of the receiver if fn is a method that saves to the lab's persister.
+func savingPersister(fn *ast.FuncDecl, persisterType string) string {
+	if rewrite.ReceiverOf(fn) != persisterType || !strings.HasPrefix(fn.Name.Name, "Save") {
 		return ""
 	}
 	if names := fn.Recv.List[0].Names; len(names) == 1 && names[0].Name != "_" {

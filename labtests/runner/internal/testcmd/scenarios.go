@@ -36,6 +36,8 @@ func (s *session) wantsScenarios() bool {
 		return false // a service is tried on Pontoon's Raft instead
 	case s.impl == replace.Pontoon && s.cargoFeature == "":
 		return false // it passes all of them
+	case len(s.tree.UnknownArguments()) > 0:
+		return false // their findings could come from a wrong argument of Make
 	case s.json != "":
 		return false // a script waits for the document, perhaps with a time limit, and gets nothing from them
 	case s.trace == traceOff, s.debug, s.verify, s.cpuProfile != "":
@@ -68,13 +70,16 @@ func (s *session) compileExperiment(ctx context.Context) (*Binary, error) {
 	if err := os.Mkdir(other.work, 0o777); err != nil {
 		return nil, err
 	}
-	if err := other.begin(ctx, filepath.Dir(s.base.Shim), s.tree); err != nil {
+	root, err := o.scenarioRoot(filepath.Dir(s.base.Shim))
+	if err != nil {
+		return nil, err
+	}
+	if err := other.begin(ctx, root, s.tree); err != nil {
 		return nil, err
 	}
 	other.oneProcess = s.tree.Processes()
 	b := &Binary{Label: s.base.Raft.Label(), Src: s.tree.Src, Seeded: true, Traced: true}
-	err := other.loadScenarios(ctx, b, s.tree.Year)
-	if err != nil {
+	if err := other.loadScenarios(ctx, b, s.tree.Year); err != nil {
 		return nil, err
 	}
 	sameRuntime := s.seeds != nil && !s.race

@@ -1,4 +1,4 @@
-package checkcmd
+package mirror
 
 import (
 	"os"
@@ -16,7 +16,7 @@ func TestWorkdirHasTheFilesAroundThePackage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, err := readWorkdir(root+"/src", root+"/src/raft").copyTo(t.TempDir())
+	dir, err := ReadWorkdir(root+"/src", root+"/src/raft").CopyTo(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,10 +1,9 @@
-package checkcmd
+package mirror
 
 import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"pontoon.dev/labrun/internal/labtree"
 )
@@ -16,18 +15,18 @@ const (
 	maxCopiedEntries = 500
 )
 
-// workdir is what a Raft finds around its working directory under go test, such as a directory for logs or a file
-// of settings. The scenarios run in copies of it, so that they write nothing to the checkout.
-type workdir struct {
+// Workdir is what a Raft finds around its working directory under go test, such as a directory for logs or a file
+// of settings. Scenarios and benchmarks run in copies of it, so that they write nothing to the checkout.
+type Workdir struct {
 	root, pkg string            // pkg is relative to root, like the following
 	dirs      []string          // parents first
 	files     map[string][]byte // without Go's sources
 	size      int
 }
 
-// readWorkdir reads the directory of a package, and then those directories of its checkout that are not packages.
-func readWorkdir(src, pkg string) *workdir {
-	w := &workdir{root: src, files: map[string][]byte{}}
+// ReadWorkdir reads the directory of a package, and then those directories of its checkout that are not packages.
+func ReadWorkdir(src, pkg string) *Workdir {
+	w := &Workdir{root: src, files: map[string][]byte{}}
 	if !labtree.Within(src, pkg) {
 		w.root = pkg
 	} else if filepath.Base(src) == "src" {
@@ -42,7 +41,7 @@ func readWorkdir(src, pkg string) *workdir {
 }
 
 // read goes level by level, so that the limits leave out the deepest files.
-func (w *workdir) read(top string) {
+func (w *Workdir) read(top string) {
 	for queue := []string{top}; len(queue) > 0; queue = queue[1:] {
 		entries, _ := os.ReadDir(filepath.Join(w.root, queue[0])) // the Raft could not read it either
 		for _, entry := range entries {
@@ -60,7 +59,7 @@ func (w *workdir) read(top string) {
 	}
 }
 
-func (w *workdir) wantsDir(name string) bool {
+func (w *Workdir) wantsDir(name string) bool {
 	if name == w.pkg || filepath.Base(name) == ".git" || len(w.dirs) == maxCopiedEntries {
 		return false
 	}
@@ -68,13 +67,13 @@ func (w *workdir) wantsDir(name string) bool {
 	return len(sources) == 0 || labtree.Within(w.pkg, name) || labtree.Within(name, w.pkg)
 }
 
-func (w *workdir) wantsFile(info fs.FileInfo) bool {
+func (w *Workdir) wantsFile(info fs.FileInfo) bool {
 	fits := len(w.files) < maxCopiedEntries && info.Size() <= int64(min(maxCopiedFile, maxCopiedBytes-w.size))
 	return fits && info.Mode().IsRegular() && filepath.Ext(info.Name()) != ".go"
 }
 
-// copyTo returns the directory of the package in a new copy.
-func (w *workdir) copyTo(root string) (string, error) {
+// CopyTo returns the directory of the package in a new copy.
+func (w *Workdir) CopyTo(root string) (string, error) {
 	for _, dir := range append([]string{w.pkg}, w.dirs...) {
 		if err := os.MkdirAll(filepath.Join(root, dir), 0o777); err != nil {
 			return "", err
@@ -86,12 +85,4 @@ func (w *workdir) copyTo(root string) (string, error) {
 		}
 	}
 	return filepath.Join(root, w.pkg), nil
-}
-
-// aboutMissingFile returns an addition to the Raft's last words if they say that a file is missing.
-func aboutMissingFile(words string) string {
-	if !strings.Contains(words, "no such file") {
-		return ""
-	}
-	return " (the scenarios run in a copy of the package's directory, without Go files, other packages and large files)"
 }
