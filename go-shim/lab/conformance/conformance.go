@@ -95,7 +95,10 @@ var laterSweeps = slices.Concat(
 )
 
 // lastSingles have the slots after the random schedules.
-var lastSingles = in(Elections, []experiment{{"slow-reply", sendsWithoutReply, 3, slowReply}})
+var lastSingles = slices.Concat(
+	in(Elections, []experiment{{"slow-reply", sendsWithoutReply, 3, slowReply}}),
+	in(Log, []experiment{{"rejection-after-commit", rejectionKeepsLog, 5, rejectionAfterCommit}}),
+)
 
 // IsSweep reports whether the scenario is a part of a sweep. Those are long, so they also meet bugs of other rules.
 func (s *Scenario) IsSweep() bool {

@@ -11,6 +11,8 @@ var (
 		Text: "A follower rejects entries that do not continue its log, and the leader backs up until the logs match."}
 	replacesConflicts = &rig.Rule{ID: "replaces-conflicts", Source: "§5.3, Figure 2, AppendEntries 2 and 3", Guide: "backing-up",
 		Text: "A follower compares the term at prevLogIndex. It deletes a conflicting entry and all that follow it."}
+	rejectionKeepsLog = &rig.Rule{ID: "rejection-keeps-log", Source: "Figure 2, AppendEntries 2", Guide: "backing-up",
+		Text: "A follower that rejects a request deletes no entry before prevLogIndex, because those may be committed."}
 	verifiedOnly = &rig.Rule{ID: "verified-only", Source: "Figure 2, AppendEntries 5",
 		Text: "A follower commits and acknowledges only up to the last entry that a request has verified, even if its log is longer."}
 )
@@ -94,6 +96,38 @@ func entriesAfterConflict(c *rig.Cluster) {
 	c.Require(firstApplied(stale) == nil, "an isolated leader committed a command")
 	expose(c, deposed, others[1], others[2])
 	expectUncommitted(c, stale, "a conflict at an earlier index should have deleted it")
+}
+
+// rejectionAfterCommit has a follower reject a request at an entry that follows a committed one of the same term.
+// Then it forms a majority with the two servers that lack the committed entry.
+//
+//	leader, helper  1 1 2
+//	follower        1 1 1    the second entry is committed, but it may not know that
+//	two others      1
+func rejectionAfterCommit(c *rig.Cluster) {
+	leader, followers := running(c, c.Servers...)
+	helper, follower, others := followers[0], followers[1], followers[2:]
+	voters := append([]*rig.Server{follower}, others...)
+
+	c.Step("%v sends a command only to %v. Then it sends that and another only to %v, which commits the first.", leader, helper, follower)
+	c.Connect(leader, helper)
+	first := transmit(c, leader, 1, helper)[0]
+	c.IsolateAll()
+	start(c, leader, 1)
+	c.Link(leader, follower, rig.Pass, rig.Pass)
+	c.Require(applies(c, first, leader), "a command of the set-up was not applied")
+
+	c.Step("%v is elected, and replaces the second command on %v. Then %[2]v is elected again.", helper, leader)
+	appoint(c, rig.VotesOnly, helper, append([]*rig.Server{leader}, others...)...)
+	c.Connect(helper, leader)
+	transmit(c, helper, 1, leader)
+	appoint(c, rig.VotesOnly, leader, voters...)
+
+	c.Test("%v receives a request of %v that conflicts with its last entry. The reply is lost.", follower, leader)
+	c.IsolateAll()
+	c.Link(leader, follower, rig.Pass, rig.Drop)
+	c.Require(heardFrom(c, leader, follower), noHeartbeat)
+	expose(c, voters...)
 }
 
 // forkedAfterUncommitted is a fork whose last common entry the deposed leader has not committed.

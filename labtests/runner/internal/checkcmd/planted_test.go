@@ -175,6 +175,9 @@ var detects = map[string]string{
 	"waits-for-command":      "idle-catch-up",
 	"applies-with-lock":      "paused-service snapshot-while-applying",
 
+	"rejection-deletes-term":        "rejection-after-commit",
+	"rejection-deletes-uncommitted": "rejection-after-commit",
+
 	"term-not-read":    "leader-restarts",
 	"term-not-saved":   "term-from-heartbeat term-from-denied-vote",
 	"vote-not-saved":   "voter-restarts",

@@ -33,6 +33,7 @@ var counterparts = map[string]string{
 	"commits-own-term":       "commit-current-term",
 	"backs-up":               "refused-again left-behind",
 	"backs-up-quickly":       "slow-backup",
+	"rejection-keeps-log":    "leader-completeness ack-kept",
 	"replaces-conflicts":     "conflict-replaced consistency-check log-matching",
 	"verified-only":          "commit-verified ack-verified",
 	"rejects-old-terms":      "older-term",

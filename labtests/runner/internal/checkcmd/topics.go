@@ -21,7 +21,7 @@ var rulesByTopic = map[source.Topic]string{
 		"late-replies resets-progress commit-current-term commit-majority commit-verified commit-forward apply-committed",
 	source.OfLog: "replaces-conflicts rejects-old-terms keeps-matching append-meets-snapshot discards-conflicting retains-matching " +
 		"ignores-old-snapshots installs-anywhere keep-matching conflict-replaced entries-misplaced append-once log-matching " +
-		"leader-append-only install-tail install-forward",
+		"leader-append-only install-tail install-forward rejection-keeps-log",
 	source.OfSave: "persists-term persists-log saves-snapshot saves-installed saves-atomically restarts-from-snapshot " +
 		"compacts-all-applied durable-log durable-answer",
 	source.OfRequest: "random-timeouts few-requests sends-without-reply stops-after-kill copies-arguments valid-rpc",

@@ -338,3 +338,12 @@ func (rf *Raft) SnapshotDone(ack *SnapshotAck, _ *bool) {
 	defer rf.mu.Unlock()
 	rf.installed(ack.From, &InstallSnapshotArgs{Term: ack.SentIn, LastIncludedIndex: ack.UpTo}, &InstallSnapshotReply{ack.Term})
 }
+
+// deleteOnRejection truncates the log after a mismatch at prev, whose term begins at first. Only deleting from prev on is safe.
+func (rf *Raft) deleteOnRejection(first, prev int) {
+	if bug("rejection-deletes-uncommitted") && first <= rf.commitIndex {
+		first = rf.commitIndex + 1
+	}
+	rf.log = rf.log[:choose("rejection-deletes-conflict", prev, first)-rf.base]
+	rf.persist()
+}
