@@ -143,6 +143,9 @@ func check(ctx context.Context, goCmd goCommand, tree *labtree.Tree, plan *repla
 		warn("%s.", note)
 	}
 	for _, dir := range plan.Kept {
+		if tree.Layout == labtree.Modules && !labtree.IsInModule(dir) {
+			continue // go could not build it before either
+		}
 		if output, err := goCmd.run(ctx, dir, "build"); err != nil && ctx.Err() == nil {
 			warn("your package %s does not compile on Pontoon: %s", filepath.Base(dir), gotool.FirstError(output))
 		}

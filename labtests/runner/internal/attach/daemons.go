@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
@@ -21,8 +22,8 @@ func savedDaemon(tree *labtree.Tree, name string) string {
 }
 
 func buildDaemons(ctx context.Context, goCmd goCommand, tree *labtree.Tree) error {
-	dir := filepath.Join(tree.Src, "main")
 	for _, name := range tree.AllDaemons() {
+		dir := filepath.Dir(tree.DaemonFile(name))
 		imports, _ := goCmd.run(ctx, dir, "list", "-e", "-deps", name+".go")
 		if !linksPontoon([]byte(imports)) {
 			continue
@@ -35,7 +36,7 @@ func buildDaemons(ctx context.Context, goCmd goCommand, tree *labtree.Tree) erro
 			return err
 		}
 		if output, err := goCmd.run(ctx, dir, "build", "-buildvcs=false", "-o", name, name+".go"); err != nil && ctx.Err() == nil {
-			warn("main/%s.go does not compile on Pontoon: %s", name, gotool.FirstError(output))
+			warn("%s/%s.go does not compile on Pontoon: %s", filepath.Base(dir), name, gotool.FirstError(output))
 		}
 	}
 	return nil
@@ -43,7 +44,7 @@ func buildDaemons(ctx context.Context, goCmd goCommand, tree *labtree.Tree) erro
 
 func restoreDaemons(tree *labtree.Tree) (changed bool, err error) {
 	for _, name := range tree.AllDaemons() {
-		path := filepath.Join(tree.Src, "main", name)
+		path := strings.TrimSuffix(tree.DaemonFile(name), ".go")
 		if program, err := os.ReadFile(path); err == nil && linksPontoon(program) {
 			if err := os.Remove(path); err != nil {
 				return changed, err

@@ -50,8 +50,15 @@ func detach(tree *labtree.Tree, more ...string) (changed bool, err error) {
 	if err != nil {
 		return changed, err
 	}
-	removed, err := removeShimCopy(filepath.Join(tree.Src, shimDir))
-	return changed || removed, err
+	// A go.mod may have been added or removed since the copy was made.
+	for _, dir := range slices.Compact([]string{filepath.Join(tree.Src, shimDir), shimPath(tree), filepath.Join(tree.Raft, shimDir)}) {
+		removed, err := removeShimCopy(dir)
+		changed = changed || removed
+		if err != nil {
+			return changed, err
+		}
+	}
+	return changed, nil
 }
 
 // restoreFiles enables the student's files in some directories, and removes labrun's.

@@ -20,9 +20,16 @@ import (
 	"pontoon.dev/labrun/internal/rustlib"
 )
 
-// shimDir is the directory, below the checkout's src, with the copy of go-shim. The
-// underscore keeps it out of patterns such as ./...
+// shimDir is the name of the directory with the copy of go-shim. The underscore keeps it out of patterns such as ./...
 const shimDir = "_pontoon"
+
+// shimPath returns the directory of the copy. It is in the checkout's src, unless Raft's module lies below that.
+func shimPath(tree *labtree.Tree) string {
+	if tree.Layout == labtree.Modules && labtree.Within(tree.Src, tree.ModDir) {
+		return filepath.Join(tree.ModDir, shimDir)
+	}
+	return filepath.Join(tree.Src, shimDir)
+}
 
 // shimCopy turns the packages of go-shim into packages of the checkout. That works in
 // every layout, and needs no change to go.mod or GOPATH.
@@ -39,7 +46,7 @@ func newShimCopy(tree *labtree.Tree, from string) (*shimCopy, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &shimCopy{tree: tree, from: from, dir: filepath.Join(tree.Src, shimDir), language: version.Lang("go" + line), files: map[string][]byte{}, copied: map[string]bool{}}
+	c := &shimCopy{tree: tree, from: from, dir: shimPath(tree), language: version.Lang("go" + line), files: map[string][]byte{}, copied: map[string]bool{}}
 	c.files[filepath.Join(c.dir, ".gitignore")] = stamp("#", []byte("*\n"))
 	return c, nil
 }
@@ -73,7 +80,10 @@ func (c *shimCopy) addGoFile(to string, text []byte, language string) error {
 
 // importPath is how a file in dir imports the copy of a package.
 func (c *shimCopy) importPath(dir, pkg string) string {
-	if c.tree.Layout != labtree.Relative {
+	switch c.tree.Layout {
+	case labtree.Modules:
+		return path.Join(c.tree.Module, filepath.ToSlash(relative(c.tree.ModDir, c.dir)), pkg)
+	case labtree.GOPATH:
 		return path.Join(c.tree.Import, shimDir, pkg)
 	}
 	rel := filepath.ToSlash(relative(dir, filepath.Join(c.dir, pkg)))
