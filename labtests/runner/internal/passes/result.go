@@ -27,6 +27,15 @@ func (v *view) tell(run *Run) {
 	v.write("%s", text.String())
 }
 
+// tellFirstCause prints the cause of the first failure that has one, so that the user need not wait for all passes.
+func (v *view) tellFirstCause(run *Run) {
+	if v.toldCause || run.Cause == "" {
+		return
+	}
+	v.toldCause = true
+	v.write("    %s\n    labrun: the details follow after the last pass, or after Ctrl-C\n", run.Cause)
+}
+
 // tellSoonest prints, for each kind of failure, the run that failed soonest.
 func (v *view) tellSoonest(r *Report) {
 	groups := r.groups()

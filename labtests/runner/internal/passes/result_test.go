@@ -31,6 +31,7 @@ func TestShortestFailureIsExplainedOnce(t *testing.T) {
 	Do(context.Background(), s.Job)
 	text := s.out.String()
 	s.want(t, text,
+		`\A--- FAIL: .*, pass 1, seed 1: .*\n    Cause: Start is wrong \(start-index\)\n    labrun: the details follow .*\n--- FAIL: .*\n--- FAIL: `,
 		`(?m)^--- FAIL: TestA \(7s .*, pass 2, seed 2: config.go:601: one\(102\) failed$`,
 		`(?m)^--- FAIL: TestB \(2s .*, pass 3, seed 3, the shortest of 3 such failures\n.*one\(103\) failed\n    Cause: .*\n    details of TestB-003$`,
 		`(?m)^--- FAIL: TestA \(7s .*such failures\n.*\n    Cause: Start is wrong \(start-index\), as explained for TestB above.$`,

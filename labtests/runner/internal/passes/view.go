@@ -25,6 +25,7 @@ type view struct {
 	plain     time.Duration
 	warned    map[string]bool
 	noticed   map[string]bool // the keys of Run.Unread that were printed
+	toldCause bool            // of the first failure of several passes
 	ended     int             // runs
 	unchecked []*Run          // the failures for which the scenarios of labrun check are due
 }
@@ -85,6 +86,7 @@ func (v *view) add(run *Run) {
 			v.tell(run)
 		} else if run.Failed() && v.failed[run.Test] <= mostAnnounced {
 			v.write("%s: %s\n", v.heading(run), run.Failure.Text)
+			v.tellFirstCause(run)
 		}
 		return
 	}
