@@ -180,26 +180,37 @@ func hashFile(path string) (string, error) {
 }
 
 // Flags are go's flags for a program with this library. The tag makes the shim
-// leave the library to Env. The hash is there because go's caches look at flags
+// name no library itself. The hash is there because go's caches look at flags
 // and Go files, but not into a library: without it a changed one is not linked.
 func (l Library) Flags() []string {
-	return []string{
-		"-tags=pontoon_external",
-		"-ldflags=-X pontoon.dev/go-shim/internal/core.LibHash=" + l.Hash,
+	ldflags := "-ldflags=-X pontoon.dev/go-shim/internal/core.LibHash=" + l.Hash
+	if l.fitsFlags() {
+		ldflags += ` -extldflags "` + l.linkerArguments() + `"`
 	}
+	return []string{"-tags=pontoon_external", ldflags}
 }
 
-// Env is what go needs in the environment to link the library.
+// Env is what go needs in the environment to link the library. It has the library only if Flags cannot,
+// because go repeats CGO_LDFLAGS for each cgo package, and Apple's linker warns about duplicate libraries.
 func (l Library) Env() []string {
-	flags := quote(l.Path) + " -lm -ldl -lpthread"
-	if !strings.HasSuffix(l.Path, ".a") {
-		dir := filepath.Dir(l.Path)
-		flags = quote(l.Path) + " " + quote("-Wl,-rpath,"+dir)
+	if l.fitsFlags() {
+		return []string{"CGO_ENABLED=1"}
 	}
-	if own := os.Getenv("CGO_LDFLAGS"); own != "" {
-		flags += " " + own
+	return []string{"CGO_ENABLED=1", strings.TrimSpace("CGO_LDFLAGS=" + l.linkerArguments() + " " + os.Getenv("CGO_LDFLAGS"))}
+}
+
+// fitsFlags reports whether the library's path can be quoted twice. go has no escape for a quotation mark.
+func (l Library) fitsFlags() bool { return !strings.ContainsAny(l.Path, `'"`) }
+
+func (l Library) linkerArguments() string {
+	switch {
+	case !strings.HasSuffix(l.Path, ".a"):
+		return quote(l.Path) + " " + quote("-Wl,-rpath,"+filepath.Dir(l.Path))
+	case runtime.GOOS == "darwin":
+		return quote(l.Path) // libSystem has the rest
+	default:
+		return quote(l.Path) + " -lm -ldl -lpthread"
 	}
-	return []string{"CGO_ENABLED=1", "CGO_LDFLAGS=" + flags}
 }
 
 // quote quotes a flag as go splits CGO_LDFLAGS: at spaces, but for those in

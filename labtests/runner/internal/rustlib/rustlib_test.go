@@ -112,24 +112,20 @@ func TestArtifact(t *testing.T) {
 }
 
 func TestLinkFlags(t *testing.T) {
-	t.Setenv("CGO_LDFLAGS", "")
+	t.Setenv("CGO_LDFLAGS", "-lmine")
+	system := map[string]string{"linux": " -lm -ldl -lpthread"}[runtime.GOOS]
 	for path, want := range map[string]string{
-		"/p/libpontoon.a":       "/p/libpontoon.a -lm -ldl -lpthread",
-		"/my p/libpontoon.a":    "'/my p/libpontoon.a' -lm -ldl -lpthread",
-		"/my p's/libpontoon.a":  `"/my p's/libpontoon.a" -lm -ldl -lpthread`,
-		"/p/libpontoon.so":      "/p/libpontoon.so -Wl,-rpath,/p",
-		"/my p/libpontoon.so":   "'/my p/libpontoon.so' '-Wl,-rpath,/my p'",
-		"/p/libpontoon.a.dylib": "/p/libpontoon.a.dylib -Wl,-rpath,/p",
+		"/p/libpontoon.a":       `-extldflags "/p/libpontoon.a` + system + `" CGO_ENABLED=1`,
+		"/my p/libpontoon.a":    `-extldflags "'/my p/libpontoon.a'` + system + `" CGO_ENABLED=1`,
+		"/p/libpontoon.so":      `-extldflags "/p/libpontoon.so -Wl,-rpath,/p" CGO_ENABLED=1`,
+		"/my p/libpontoon.so":   `-extldflags "'/my p/libpontoon.so' '-Wl,-rpath,/my p'" CGO_ENABLED=1`,
+		"/p/libpontoon.a.dylib": `-extldflags "/p/libpontoon.a.dylib -Wl,-rpath,/p" CGO_ENABLED=1`,
+		"/my p's/libpontoon.a":  `LibHash= CGO_ENABLED=1 CGO_LDFLAGS="/my p's/libpontoon.a"` + system + " -lmine",
 	} {
-		env := Library{Path: path}.Env()
-		if got := env[len(env)-1]; got != "CGO_LDFLAGS="+want {
+		library := Library{Path: path}
+		if got := strings.Join(append(library.Flags(), library.Env()...), " "); !strings.HasSuffix(got, want) {
 			t.Errorf("%s: %s", path, got)
 		}
-	}
-	t.Setenv("CGO_LDFLAGS", "-lmine")
-	env := Library{Path: "/p/libpontoon.a"}.Env()
-	if got := env[len(env)-1]; !strings.HasSuffix(got, " -lmine") {
-		t.Errorf("the user's flags are lost: %s", got)
 	}
 }
 
