@@ -15,6 +15,8 @@ type Run struct {
 	Failure        string             // empty if it passed
 	TimedOut       bool               // the limit came first; values are of what was done by then
 	Values         map[string]float64 // by Figure.Key; what is not known is not there
+	// Prefixes has some of the values for the first commands of the run, by their number. It may be nil.
+	Prefixes map[int]map[string]float64
 }
 
 // Cell is what one implementation came to in a row.
@@ -32,6 +34,9 @@ type Cell struct {
 	Samples map[string][]float64 `json:"samples,omitempty"`
 	// Timeouts is the number of runs that reached the time limit.
 	Timeouts int `json:"timeouts,omitempty"`
+	// Prefixes are samples of the first commands of the runs, by their number. A row has them only if
+	// a run timed out: there is one number for each implementation that did not finish.
+	Prefixes map[int]map[string][]float64 `json:"prefixes,omitempty"`
 }
 
 // NewRow reduces the runs of a row to a cell for each implementation.
@@ -74,6 +79,7 @@ func NewRow(name string, implementations int, runs []Run) Row {
 			c.Samples = values
 		}
 	}
+	row.addPrefixes(runs)
 	return row
 }
 

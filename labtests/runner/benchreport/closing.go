@@ -7,12 +7,20 @@ import (
 	"strings"
 )
 
-// closing ends a summary with one line for each workload. A higher ratio is always better for the first implementation.
+// closing ends a summary with one line for each workload, and then says how the user's own Rafts compare.
 func (d *Document) closing(w io.Writer) {
 	if d.hasTimeout() {
-		wrap(w, "", "TO: timed out; such a partial result decides no verdict, and is not a failed test. "+
-			"For more time, use make compare LIMIT=60s, or -limit 60s.")
+		wrap(w, "", "TO: timed out, which is not a failed test. Such a value covers only the commands that were finished in time. "+
+			"A longer log costs more, so its ratios compare equal work: the same number of first commands on both Rafts.")
 	}
+	d.writeAdvantages(w)
+	for _, yours := range d.Yours {
+		d.answer(w, yours)
+	}
+}
+
+// writeAdvantages writes the main ratios. A higher ratio is always better for the first implementation.
+func (d *Document) writeAdvantages(w io.Writer) {
 	var lines []string
 	for _, s := range d.Sections {
 		for _, r := range s.Rows {
@@ -57,25 +65,16 @@ func (d *Document) load() string {
 
 // advantages compares the first implementation with each other one that ran in a row.
 func (d *Document) advantages(r Row, f Figure) (ratios []string) {
-	if r.allTimedOut() {
-		return []string{"no verdict, because all timed out"}
-	}
 	for other := 1; other < len(r.Cells); other++ {
 		if r.Cells[other].Runs == 0 {
 			continue
 		}
-		if why := r.Cells[0].obstacle(); why != "" {
+		if why := r.Cells[0].whyNoRatio(); why != "" {
 			return []string{"no verdict, because " + shorten(d.Implementations[0].Name) + " " + why}
 		}
 		ratios = append(ratios, r.advantage(other, shorten(d.Implementations[other].Name), f))
 	}
 	return ratios
-}
-
-// allTimedOut reports whether several implementations ran, and each of them timed out.
-func (r Row) allTimedOut() bool {
-	ran := slices.DeleteFunc(slices.Clone(r.Cells), func(c Cell) bool { return c.Runs == 0 })
-	return len(ran) > 1 && !slices.ContainsFunc(ran, func(c Cell) bool { return !c.partial() })
 }
 
 // advantageCells returns the cells whose quotient is above 1 if the first implementation is better than the other.
@@ -87,17 +86,48 @@ func advantageCells(other int, f Figure) (above, below int) {
 }
 
 func (r Row) advantage(other int, name string, f Figure) string {
-	above, below := advantageCells(other, f)
-	q, ok := r.quotient(above, below, f.Key)
-	switch why := r.Cells[other].obstacle(); {
-	case why != "":
+	if why := r.Cells[other].whyNoRatio(); why != "" {
 		return name + " " + why
-	case !ok:
+	}
+	above, below := advantageCells(other, f)
+	equal, commands := r.equalWork(above, below)
+	q, ok := equal.quotient(above, below, f.Key)
+	if !ok {
 		return name + " has no ratio"
-	case q.isTie():
-		return factor(q.value) + "× " + name + " (tie)"
-	default:
+	}
+	var remarks []string
+	if commands > 0 {
+		remarks = append(remarks, "first "+plural(commands, "command"))
+	}
+	if q.isSingle {
+		remarks = append(remarks, "one run")
+	} else if q.isTie() {
+		remarks = append(remarks, "tie")
+	}
+	if remarks == nil {
 		return factor(q.value) + "× " + name
+	}
+	return fmt.Sprintf("%s× %s (%s)", factor(q.value), name, strings.Join(remarks, ", "))
+}
+
+func plural(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return number(float64(n)) + " " + noun + "s"
+}
+
+// whyNoRatio says why the cell cannot be compared even on equal work. It is empty if it can.
+func (c Cell) whyNoRatio() string {
+	switch {
+	case c.Runs == 0:
+		return "did not run"
+	case c.Passed < c.Runs:
+		return "failed"
+	case c.partial() && c.Prefixes == nil:
+		return "timed out"
+	default:
+		return ""
 	}
 }
 

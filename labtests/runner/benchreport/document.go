@@ -27,6 +27,7 @@ type Document struct {
 
 	CPUModel string   `json:"cpu_model,omitempty"` // see CPUModel
 	Notes    []string `json:"notes,omitempty"`     // a sentence for each implementation that is left out or unfinished
+	Yours    []int    `json:"yours,omitempty"`     // the places in Implementations of the user's own Rafts
 }
 
 // Format is the version of documents that this program reads and writes.
@@ -87,6 +88,9 @@ func (d *Document) check() error {
 	}
 	if len(d.Implementations) == 0 {
 		return errors.New("a document without an implementation")
+	}
+	if slices.ContainsFunc(d.Yours, func(i int) bool { return i < 0 || i >= len(d.Implementations) }) {
+		return fmt.Errorf("yours is %v, but there are %d implementations", d.Yours, len(d.Implementations))
 	}
 	for _, s := range d.Sections {
 		for _, r := range s.Rows {

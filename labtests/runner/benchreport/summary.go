@@ -104,7 +104,8 @@ func (d *Document) rowTable(r Row, figures []Figure) string {
 		}
 		name := "  " + shorten(d.Implementations[i].Name)
 		above, below := advantageCells(i, figures[0])
-		line := []string{name, fmt.Sprint(c.Runs), c.markdown(figures[0]), r.ratio(above, below, figures[0].Key)}
+		equal, _ := r.equalWork(above, below)
+		line := []string{name, fmt.Sprint(c.Runs), c.markdown(figures[0]), equal.ratio(above, below, figures[0].Key)}
 		for _, f := range figures[1:] {
 			line = append(line, strings.TrimPrefix(c.text(f), "TO "))
 		}

@@ -107,7 +107,7 @@ func TestSummarySaysOnlyWhatWasMeasured(t *testing.T) {
 		a, b              []float64
 		runs, end, absent string
 	}{
-		{Throughput, []float64{8}, []float64{2}, "one run each", "no verdict, because a ran only once", "wins"},
+		{Throughput, []float64{8}, []float64{2}, "one run each", "4.00× b (one run)", "wins"},
 		{Throughput, []float64{8, 8}, []float64{-2}, "1 to 2 interleaved", "b timed out", "×"},
 		{Throughput, []float64{8, 8}, []float64{2, 2}, "of 2 interleaved", "4.00× b", "loses"},
 		{CPU, []float64{2, 2}, []float64{8, 8}, "of 2 interleaved", "4.00× b", "loses"},
@@ -163,7 +163,7 @@ func TestSummaryExplainsTimeoutsOnceAndBesideTheLoad(t *testing.T) {
 		Sections:        []Section{{Figures: allMetrics, Rows: []Row{rowOf("r", timedOut, []float64{1}), rowOf("s", timedOut, timedOut)}}},
 	})
 	const end = "80 % of the CPUs, so repeat this on an idle machine. " +
-		"r, throughput: no verdict, because a timed out s, throughput: no verdict, because all timed out"
+		"r, throughput: no verdict, because a timed out s, throughput: no verdict, because a timed out"
 	if strings.Count(text, "TO: timed out") != 1 || !strings.HasSuffix(text, end) {
 		t.Error(text)
 	}

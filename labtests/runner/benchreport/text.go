@@ -164,10 +164,14 @@ func (c Cell) text(f Figure) string {
 
 // factor prints a ratio.
 func factor(x float64) string {
-	if x < 0.0995 {
+	switch {
+	case x > 0 && x < 0.00995: // two significant digits
+		return fmt.Sprintf("%.*f", 1-int(math.Floor(math.Log10(x))), x)
+	case x < 0.0995:
 		return fmt.Sprintf("%.3f", x)
+	default:
+		return fmt.Sprintf("%.2f", x)
 	}
-	return fmt.Sprintf("%.2f", x)
 }
 
 // align writes columns, the first few to the left.

@@ -96,9 +96,10 @@ func TestParse(t *testing.T) {
 	for output, want := range map[string]benchreport.Run{
 		"":           {},
 		"{\nnull\n7": {},
-		"a warning\n\n" + probeMark + `{"ops_per_s":3.5,"timed_out":true}` + "\nPASS\n": {Values: map[string]float64{"ops_per_s": 3.5}, TimedOut: true},
-		`{"ops":20,"timed_out":false}`:                {Values: map[string]float64{"ops": 20}},
-		probeMark + `{"ops":1,"faults":["a b", "c"]}`: {Values: map[string]float64{"ops": 1}, Failure: "a b; c"},
+		"a warning\n\n" + `{"ops_per_s":3.5,"timed_out":true}` + "\nPASS\n": {Values: map[string]float64{"ops_per_s": 3.5}, TimedOut: true},
+		`{"prefixes":{"10":{"p50_ms":2}}}`:                                  {Values: map[string]float64{}, Prefixes: map[int]map[string]float64{10: {"p50_ms": 2}}},
+		`{"ops":20,"timed_out":false}`:                                      {Values: map[string]float64{"ops": 20}},
+		`{"ops":1,"faults":["a b", "c"]}`:                                   {Values: map[string]float64{"ops": 1}, Failure: "a b; c"},
 	} {
 		if run, found := parse([]byte(output)); !reflect.DeepEqual(run, want) || found != (want.Values != nil) {
 			t.Errorf("parse(%q) = %+v, %v, want %+v", output, run, found, want)
@@ -111,7 +112,7 @@ func TestParse(t *testing.T) {
 func TestRunOfALabTest(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lab.test")
 	b := &builder{work: t.TempDir()}
-	impl := &implementation{programs: map[program]string{labProgram: file}, tests: map[string]string{"X": "TestX2B"}}
+	impl := &implementation{tree: new(labtree.Tree), programs: map[program]string{labProgram: file}, tests: map[string]string{"X": "TestX2B"}}
 	for _, c := range []struct {
 		script string
 		want   map[string]float64

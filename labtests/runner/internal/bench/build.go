@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -63,8 +63,11 @@ type implementation struct {
 	tree     *labtree.Tree      // that it is measured in
 	programs map[program]string // compiled; one that could not be is not there
 	tests    map[string]string  // the lab's, by testName
-	dir      string             // where its processes run, if not in the builder's directory
+	dirs     map[program]string // where its processes run, if not in the builder's directory
 
+	output string // of its failed build
+
+	isUsers  bool // it is the user's Raft, and not one that labrun provides
 	implied  bool // it is the checkout's own Raft, which -impl does not name
 	deferred bool // it is compiled only when its first run is due
 }
@@ -87,14 +90,18 @@ type builder struct {
 	tree       *labtree.Tree
 	built      map[string]string // programs that several implementations need
 	log        io.Writer
+
+	mayMove bool     // a Raft of labrun's that does not work in tree is measured in the bundled lab
+	notes   []string // a sentence for each that was
 }
 
 // newBuilder finds the tools, and the tree at lab: Pontoon's own if that is "".
 func newBuilder(root, lab, work string) (*builder, error) {
-	if lab == "" {
-		lab = filepath.Join(root, "labtests", "src", "raft")
+	lab, err := nestedLab(cmp.Or(lab, bundledLab(root)))
+	if err != nil {
+		return nil, err
 	}
-	tree, err := labtree.Find(nestedLab(lab))
+	tree, err := labtree.Open(lab)
 	if err != nil {
 		return nil, err
 	}
@@ -105,16 +112,35 @@ func newBuilder(root, lab, work string) (*builder, error) {
 	return &builder{root: root, work: work, goPath: goPath, goRoot: gotool.Root(goPath), tree: tree, built: map[string]string{}, log: os.Stderr}, nil
 }
 
+func bundledLab(root string) string { return filepath.Join(root, "labtests", "src", "raft") }
+
 // find returns the implementation that a user names.
 func (b *builder) find(name string) (*implementation, error) {
 	impl, err := b.identify(name)
 	if err != nil {
 		return nil, fmt.Errorf("-impl %s: %w", name, err)
 	}
-	for _, test := range impl.tree.Tests {
+	impl.isUsers = name == own || (about[name] == "" && name != plugin.TiKV && impl.raft != pontoon)
+	if err := checkTree(impl.tree); err != nil {
+		return nil, err
+	}
+	return impl, impl.placeIn(impl.tree)
+}
+
+// placeIn sets the tree in which the implementation is measured, and forgets what was compiled for another.
+func (impl *implementation) placeIn(tree *labtree.Tree) error {
+	impl.tree, impl.Failure = tree, ""
+	impl.programs, impl.dirs, impl.tests = map[program]string{}, map[program]string{}, map[string]string{}
+	for _, test := range tree.Tests {
 		impl.tests[testName(test)] = test.Name
 	}
-	return impl, checkTree(impl.tree)
+	if impl.About != about[textbook] {
+		return nil
+	}
+	if err := errors.Join(os.RemoveAll(impl.raft), os.Mkdir(impl.raft, 0o777)); err != nil {
+		return err
+	}
+	return writeFiles(textbookraft.Files(), impl.raft, "", tree)
 }
 
 // identify tells what a name means: an implementation that needs no directory, or a
@@ -122,14 +148,10 @@ func (b *builder) find(name string) (*implementation, error) {
 func (b *builder) identify(name string) (*implementation, error) {
 	impl := &implementation{
 		Implementation: benchreport.Implementation{Name: name, About: about[name]},
-		root:           b.root, raft: name, tree: b.tree, programs: map[program]string{}, tests: map[string]string{},
+		root:           b.root, raft: name, tree: b.tree,
 	}
 	if name == textbook {
 		impl.raft = filepath.Join(b.work, textbook)
-		if err := os.MkdirAll(impl.raft, 0o777); err != nil {
-			return nil, err
-		}
-		return impl, writeFiles(textbookraft.Files(), impl.raft, "", b.tree)
 	}
 	if impl.About != "" {
 		return impl, nil
@@ -168,6 +190,21 @@ func (b *builder) buildAll(ctx context.Context, impl *implementation, sections [
 	meter := progress.New(b.log)
 	defer meter.End()
 	meter.Begin("Building " + impl.Name + ".")
+	err := b.buildPrograms(ctx, impl, sections)
+	if ctx.Err() == nil && (err != nil || impl.Failure != "") && b.canMove(impl) {
+		why := impl.Failure
+		if err != nil {
+			why = errors.Unwrap(err).Error()
+		}
+		err = b.moveToBundledLab(ctx, impl, sections, "it does not build in this checkout: "+why)
+	}
+	if impl.Failure != "" {
+		fmt.Fprintf(b.log, "%s does not build:\n%s\n", impl.Name, impl.output)
+	}
+	return err
+}
+
+func (b *builder) buildPrograms(ctx context.Context, impl *implementation, sections []section) error {
 	for _, p := range neededPrograms(sections) {
 		if err := b.build(ctx, impl, p); err != nil {
 			return err
@@ -184,17 +221,16 @@ func (b *builder) build(ctx context.Context, impl *implementation, p program) er
 	if p == directProgram {
 		path, err = b.direct(ctx, impl)
 	} else {
-		path, err = b.probe(ctx, impl, p == kvProgram)
+		path, err = b.probe(ctx, impl, p)
 	}
 	var failed *notBuilt
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case errors.As(err, &failed):
-		fmt.Fprintf(b.log, "%s: %v\n%s\n", impl.Name, err, failed.words)
-		impl.Failure = failed.Error()
+		impl.Failure, impl.output = failed.why, cmp.Or(failed.words, failed.why)
 	case err != nil && impl.implied:
-		impl.Failure = err.Error()
+		impl.Failure, impl.output = err.Error(), err.Error()
 	case err != nil:
 		return fmt.Errorf("-impl %s: %w", impl.Name, err)
 	case path != "":
@@ -204,7 +240,8 @@ func (b *builder) build(ctx context.Context, impl *implementation, p program) er
 }
 
 // probe copies the tree, adds the probe, and has labrun test compile the copy's tests.
-func (b *builder) probe(ctx context.Context, impl *implementation, kv bool) (string, error) {
+func (b *builder) probe(ctx context.Context, impl *implementation, p program) (string, error) {
+	kv := p == kvProgram
 	tree, part, keep := impl.tree, "all", []string(nil)
 	if kv {
 		services, err := tree.For(labtree.AllKV)
@@ -224,6 +261,9 @@ func (b *builder) probe(ctx context.Context, impl *implementation, kv bool) (str
 	if err != nil {
 		return "", err
 	}
+	if impl.dirs[p], err = workingDir(tree, work); err != nil {
+		return "", err
+	}
 	tree, err = copyTree(tree, work)
 	if err == nil && kv && impl.raft != pontoon && impl.raft != own {
 		keep, err = []string{"-keep", "kvraft"}, useStudentService(b.root, tree)
@@ -234,7 +274,7 @@ func (b *builder) probe(ctx context.Context, impl *implementation, kv bool) (str
 	path := filepath.Join(work, "probe.test")
 	copyDaemons := ""
 	if tree.Processes() {
-		impl.dir, copyDaemons, err = keepDaemons(tree, work)
+		copyDaemons, err = keepDaemons(tree, impl.dirs[p])
 		if err != nil {
 			return "", err
 		}
@@ -246,14 +286,10 @@ func (b *builder) probe(ctx context.Context, impl *implementation, kv bool) (str
 	args := append([]string{"test", "-root", impl.root, "-lab", tree.Raft, "-part", part, "-impl", impl.raft, "-real"}, keep...)
 	env := gotool.Environ("PATH=" + goDir + string(filepath.ListSeparator) + os.Getenv("PATH"))
 	_, err = b.run(ctx, b.work, env, labrun, args...)
-	if failed := (*notBuilt)(nil); errors.As(err, &failed) { // its reader knows the tree, and not the copy
-		failed.why = strings.ReplaceAll(failed.why, tree.Src, impl.tree.Src)
-		failed.words = strings.ReplaceAll(failed.words, tree.Src, impl.tree.Src)
-	}
 	if err != nil {
-		return "", err
+		return "", inUsersTerms(err, tree, impl.tree)
 	}
-	return path, b.check(ctx, impl, path, kv)
+	return path, b.check(ctx, impl, path, p)
 }
 
 // keepingGo writes a stand-in for the command go, and returns its directory. Instead of
@@ -272,8 +308,8 @@ func (b *builder) keepingGo(work, program, before string) (string, error) {
 
 // check makes sure that a program has the probe, and forgets the lab's tests that it
 // does not have.
-func (b *builder) check(ctx context.Context, impl *implementation, path string, kv bool) error {
-	words, err := b.run(ctx, b.work, gotool.Environ(), path, "-test.list", ".")
+func (b *builder) check(ctx context.Context, impl *implementation, path string, p program) error {
+	words, err := b.run(ctx, impl.dirs[p], gotool.Environ(), path, "-test.list", ".")
 	if err != nil {
 		return err
 	}
@@ -281,7 +317,7 @@ func (b *builder) check(ctx context.Context, impl *implementation, path string, 
 	if !slices.Contains(names, probeTest) {
 		return fmt.Errorf("labrun test has left the probe out of package %s", filepath.Base(impl.tree.Dir))
 	}
-	if !kv {
+	if p == labProgram {
 		maps.DeleteFunc(impl.tests, func(_, full string) bool { return !slices.Contains(names, full) })
 	}
 	return nil
@@ -332,32 +368,4 @@ func (b *builder) run(ctx context.Context, dir string, env []string, name string
 		return "", explain(words.String())
 	}
 	return words.String(), err
-}
-
-// notBuilt is why go could not compile a program.
-type notBuilt struct {
-	why   string // in a line
-	words string // go's own
-}
-
-func (e *notBuilt) Error() string { return e.why }
-
-var sourceLine = regexp.MustCompile(`\S+\.go:\d+:.*`)
-
-// explain makes an error of what was printed by a command that failed.
-func explain(words string) error {
-	why := gotool.Unfetched(words)
-	if why == "" {
-		why = sourceLine.FindString(words)
-	}
-	if why == "" {
-		return errors.New(strings.TrimPrefix(lastLines([]byte(words), 3), "labrun: "))
-	}
-	return &notBuilt{why, strings.TrimSpace(words)}
-}
-
-// lastLines returns the end of an output, for messages.
-func lastLines(output []byte, n int) string {
-	lines := strings.Split(strings.TrimSpace(string(output)), "\n")
-	return strings.Join(lines[max(0, len(lines)-n):], " | ")
 }

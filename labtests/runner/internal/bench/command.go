@@ -173,6 +173,7 @@ func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 	if err != nil {
 		return nil, err
 	}
+	b.mayMove = o.short && o.lab != ""
 	impls, notes, err := b.selectImplementations(o)
 	if err != nil {
 		return nil, err
@@ -194,10 +195,14 @@ func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 		CPUs: runtime.NumCPU(), CPUModel: benchreport.CPUModel(), Quick: o.quick, Notes: notes,
 	}
 	err = b.measure(ctx, impls, rows, o, d)
+	d.Notes = append(d.Notes, b.notes...)
 	if ctx.Err() != nil {
 		d.Notes = append(d.Notes, "The measurement was interrupted, so this report is incomplete.")
 	}
-	for _, impl := range impls {
+	for i, impl := range impls {
+		if impl.isUsers {
+			d.Yours = append(d.Yours, i)
+		}
 		if impl.programs[directProgram] != "" {
 			impl.About += " " + aboutDirect[impl.raft]
 		}

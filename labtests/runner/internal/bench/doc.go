@@ -20,6 +20,7 @@ import (
 
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/mirror"
+	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
 
 // The probe consists of Go files for a lab's package raft,
@@ -35,10 +36,6 @@ const fileImports = `"6.5840/`
 // before their names and with the imports of a tree. Of the files that are there
 // once for each shape of the lab's interface, it takes the one for the tree.
 func writeFiles(from fs.FS, to, prefix string, tree *labtree.Tree) error {
-	imports := `"`
-	if tree.Import != "" {
-		imports += tree.Import + "/"
-	}
 	names, err := fs.Glob(from, "*.go")
 	if err != nil {
 		return err
@@ -51,12 +48,21 @@ func writeFiles(from fs.FS, to, prefix string, tree *labtree.Tree) error {
 		if err != nil {
 			return err
 		}
-		of := strings.ReplaceAll(adaptProbe(string(text), tree), fileImports, imports)
-		if err := os.WriteFile(filepath.Join(to, prefix+name), []byte(of), 0o666); err != nil {
+		if err := writeFile(to, prefix+name, adaptNames(string(text), tree)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// writeFile writes a Go file. The probe's imports get names that the package around it cannot have declared.
+func writeFile(dir, name, text string) (err error) {
+	if strings.HasPrefix(name, probePrefix) {
+		if text, err = rewrite.PrefixImports(text); err != nil {
+			return err
+		}
+	}
+	return os.WriteFile(filepath.Join(dir, name), []byte(text), 0o666)
 }
 
 func embedded(dir string) fs.FS {
@@ -72,11 +78,11 @@ const probePrefix = "pontoon_probe_"
 
 // copyTree copies a tree below dir, with the probe in the package to measure.
 func copyTree(tree *labtree.Tree, dir string) (*labtree.Tree, error) {
-	to, err := mirror.Make(tree, dir)
+	to, err := mirror.WithNeighbors(tree, dir)
 	if err != nil {
 		return nil, err
 	}
-	if tree.Year < 2025 {
+	if tree.Year < 2025 && tree.Persister.Import == "" {
 		// In Pontoon's own checkout the lab of 2025 may lie beside the older one. A
 		// labrun of another day would take the copy for a lab of 2025 then.
 		for _, newer := range []string{"raft1", "tester1"} {
@@ -89,7 +95,8 @@ func copyTree(tree *labtree.Tree, dir string) (*labtree.Tree, error) {
 		return nil, err
 	}
 	if tree.OfRaft() {
-		return to, writeFiles(embedded("_probe"), to.Dir, probePrefix, tree)
+		return to, errors.Join(
+			writeFiles(embedded("_probe"), to.Dir, probePrefix, tree), writeFile(to.Dir, probePrefix+"shape_test.go", probeShape(tree)))
 	}
 	if err := writeFiles(embedded("_probe_kv"), to.Dir, probePrefix, tree); err != nil {
 		return nil, err
@@ -99,7 +106,7 @@ func copyTree(tree *labtree.Tree, dir string) (*labtree.Tree, error) {
 		return nil, err
 	}
 	text := strings.Replace(string(shared), "package raft", "package kvraft", 1)
-	return to, os.WriteFile(filepath.Join(to.Dir, probePrefix+"machine_test.go"), []byte(text), 0o666)
+	return to, writeFile(to.Dir, probePrefix+"machine_test.go", text)
 }
 
 // useStudentService replaces the key/value service of a copied tree by a student's,
@@ -124,8 +131,8 @@ func checkTree(tree *labtree.Tree) error {
 	if err := tree.Supported(); err != nil {
 		return fmt.Errorf("cannot measure in this tree: %w", err)
 	}
-	if parameter := unknownParameter(tree); parameter != "" {
-		return fmt.Errorf("cannot measure in this tree: labrun has no value for the parameter %s of Make", parameter)
+	if tree.Make == nil {
+		return fmt.Errorf("cannot measure in this tree: %w", tree.Modified)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -21,7 +22,6 @@ import (
 
 const (
 	probeTest = "TestPontoonProbe"
-	probeMark = "PONTOONPROBE "
 
 	// spare is what a process may take beyond a row's limit, for the first election,
 	// the warm-up and the comparison at the end.
@@ -41,22 +41,29 @@ func (b *builder) process(ctx context.Context, impl *implementation, r row, limi
 		defer os.RemoveAll(dir)
 		env = append(env, trace.DirEnv+"="+dir)
 	}
+	resultFile := filepath.Join(b.work, "result.json")
+	defer os.Remove(resultFile)
+	env = append(env, "PROBE_RESULT="+resultFile)
 	args, wall := impl.args(r, limit)
 	ctx, cancel := context.WithTimeout(ctx, wall)
 	defer cancel()
-	cmd := gotool.Command(ctx, cmp.Or(impl.dir, b.work), gotool.Environ(env...), impl.programs[r.program()], args...)
+	cmd := gotool.Command(ctx, cmp.Or(impl.dirs[r.program()], b.work), gotool.Environ(env...), impl.programs[r.program()], args...)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	began := time.Now()
 	err := gotool.Run(ctx, cmd)
 	if r.mode == "test" && err == nil {
 		run := testRun(out.Bytes(), time.Since(began), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
-		if impl.dir != "" {
+		if impl.tree.Processes() {
 			delete(run.Values, "cpu_s") // the servers are other processes
 		}
 		return run
 	}
-	run, found := parse(out.Bytes())
+	result := out.Bytes()
+	if r.mode != "direct" {
+		result, _ = os.ReadFile(resultFile) // a probe that has failed may have written none
+	}
+	run, found := parse(result)
 	switch {
 	case err != nil && !found:
 		run.Failure = b.reason(ctx, out.Bytes(), err)
@@ -83,11 +90,11 @@ func (impl *implementation) args(r row, limit time.Duration) ([]string, time.Dur
 }
 
 // parse finds the line of JSON in what the probe or the bench without the lab has
-// printed. Its numbers are figures; faults are why they do not count.
+// written. Its numbers are figures; faults are why they do not count.
 func parse(output []byte) (run benchreport.Run, found bool) {
 	for line := range bytes.Lines(output) {
 		var fields map[string]any
-		if json.Unmarshal(bytes.TrimPrefix(line, []byte(probeMark)), &fields) != nil || fields == nil {
+		if json.Unmarshal(line, &fields) != nil || fields == nil {
 			continue
 		}
 		run.Values = map[string]float64{}
@@ -102,6 +109,10 @@ func parse(output []byte) (run benchreport.Run, found bool) {
 					run.Failure = strings.TrimPrefix(fmt.Sprintf("%s; %v", run.Failure, fault), "; ")
 				}
 			}
+		}
+		var parts struct{ Prefixes map[int]map[string]float64 }
+		if json.Unmarshal(line, &parts) == nil {
+			run.Prefixes = parts.Prefixes
 		}
 		found = true
 	}

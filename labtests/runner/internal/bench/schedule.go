@@ -76,7 +76,7 @@ func (r *results) add(t turn, run benchreport.Run) {
 	r.repeats = max(r.repeats, t.repeat+1)
 }
 
-// isPointless reports whether a run would only wait for its time limit, and change no verdict.
+// isPointless reports whether a run would only wait for its time limit again.
 func (r *results) isPointless(t turn) bool {
 	if r.unfinished[t.implementation] != "" {
 		return t.row.mode != "test" || t.repeat > 0 // one run of each lab test shows how far it is
@@ -132,6 +132,15 @@ func (b *builder) measure(
 			continue
 		}
 		run := b.process(ctx, impl, t.row, o.limit)
+		cannotStart := !done.started[t.implementation] && run.Values == nil
+		if cannotStart && ctx.Err() == nil && b.canMove(impl) {
+			if err := b.moveToBundledLab(ctx, impl, sections, "it does not run in this checkout: "+run.Failure); err != nil {
+				return err
+			}
+			if impl.can(t.row) {
+				run = b.process(ctx, impl, t.row, o.limit)
+			}
+		}
 		if ctx.Err() != nil {
 			break
 		}

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -10,15 +11,13 @@ import (
 )
 
 // nestedLab returns the only checkout below a directory that is not one itself, or else the directory.
-func nestedLab(lab string) string {
+func nestedLab(lab string) (string, error) {
 	dir, err := labtree.RealPath(lab)
 	if err != nil || labtree.Around(dir) != "" {
-		return lab
+		return lab, nil // opening it reports what is wrong
 	}
-	if nested, _ := labtree.Nested(dir); nested != "" {
-		return nested
-	}
-	return lab // opening it reports what is wrong
+	nested, err := labtree.Nested(dir)
+	return cmp.Or(nested, lab), err
 }
 
 // selectImplementations returns the implementations to measure, and a sentence for each that is left out.
@@ -26,6 +25,9 @@ func (b *builder) selectImplementations(o *options) (impls []*implementation, no
 	names := o.impls
 	if o.addOwn {
 		names = slices.Insert(slices.Clone(names), 1, own)
+	}
+	for _, notice := range b.tree.UnknownArguments() {
+		notes = append(notes, notice+".")
 	}
 	for i, name := range names {
 		impl, err := b.find(name)

@@ -1,47 +1,54 @@
 package bench
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 
 	"pontoon.dev/labrun/internal/labtree"
 )
 
-// adaptProbe rewrites a file of the probe or of the textbook Raft for the declarations of a tree.
-func adaptProbe(text string, tree *labtree.Tree) string {
-	var arguments []string
-	imports := ""
-	for _, p := range tree.Make {
-		switch {
-		case p.Role == labtree.Peers:
-			arguments = append(arguments, "ends")
-		case p.Role == labtree.Me:
-			arguments = append(arguments, p.Type+"(me)")
-		case p.Role == labtree.ApplyCh:
-			arguments = append(arguments, "applyCh")
-		case p.Role == labtree.Storage && tree.Persister.Import != "":
-			imports += "import " + tree.Persister.Import + "\n"
-			arguments = append(arguments, strings.Fields(tree.Persister.Import)[0]+".MakePersister()")
-		case p.Role == labtree.Storage:
-			arguments = append(arguments, "MakePersister()")
-		}
-	}
-	if tree.Message.Import != "" {
-		imports += "import " + tree.Message.Import + "\n"
+// adaptNames rewrites the package clause and the imports of a file of the probe or of the textbook Raft for a tree.
+func adaptNames(text string, tree *labtree.Tree) string {
+	prefix := `"`
+	if tree.Import != "" {
+		prefix += tree.Import + "/"
 	}
 	return strings.NewReplacer(
 		"package raft\n", "package "+tree.RaftPackage()+"\n",
-		fileImports+`labrpc"`, "labrpc "+fileImports+tree.Directory("labrpc")+`"`,
-		"type probeApplyMsg = ApplyMsg", imports+"type probeApplyMsg = "+tree.Message.Name,
-		"Make(ends, me, MakePersister(), applyCh)", "Make("+strings.Join(arguments, ", ")+")",
+		"labrpc "+fileImports+`labrpc"`, "labrpc "+prefix+tree.Directory("labrpc")+`"`,
+		fileImports+`labrpc"`, "labrpc "+prefix+tree.Directory("labrpc")+`"`,
+		fileImports+`tester1"`, prefix+tree.Directory("tester1")+`"`,
+		fileImports, prefix,
 	).Replace(text)
 }
 
-// unknownParameter returns a parameter of Make for which the probe has no value, or "".
-func unknownParameter(tree *labtree.Tree) string {
-	for _, p := range tree.Make {
-		if p.Role == labtree.Other && !strings.HasPrefix(p.Type, "...") {
-			return p.Name + " " + p.Type
-		}
+const shapeFormat = `package %s
+
+import (
+	%s
+)
+
+type probeApplyMsg = %s
+
+func probeRead(m probeApplyMsg) probeMsg {
+	return probeMsg{CommandValid: %s, Command: m.Command, CommandIndex: int(m.%s)}
+}
+
+var probeArguments = []probeArgument{%s}
+
+const probeCondInstall = %v
+`
+
+// probeShape returns the file that tells the probe how the tree's harness starts a Raft and reads its messages.
+func probeShape(tree *labtree.Tree) string {
+	imports, arguments := tree.ArgumentsSource()
+	valid, index := "true", "CommandIndex"
+	if tree.OldMessage {
+		index = "Index"
+	} else if tree.Year >= snapshotYear || tree.Modified != nil || slices.Contains(tree.MoreFields, "CommandValid") {
+		valid = "m.CommandValid"
 	}
-	return ""
+	return fmt.Sprintf(shapeFormat, tree.RaftPackage(), strings.Join(append(imports, tree.Message.Import), "\n\t"),
+		tree.Message.Name, valid, index, arguments, tree.CondInstall)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/mirror"
 	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 	"pontoon.dev/labrun/internal/overlay/workspace"
@@ -18,19 +19,13 @@ import (
 // snapshotYear is the first year whose lab says how a Raft takes and delivers snapshots.
 const snapshotYear = 2021
 
-// fitsYear reports whether a file of the probe or of the textbook Raft is for a lab of this year.
+// fitsYear reports whether a file of the textbook Raft is for a lab of this year.
 func fitsYear(file string, year int) bool {
 	switch {
 	case strings.Contains(file, "_classic"):
 		return year < 2025
 	case strings.Contains(file, "_tester1"):
 		return year >= 2025
-	case strings.Contains(file, "_2017"):
-		return year == 2017
-	case strings.Contains(file, "_2018"):
-		return year > 2017 && year < snapshotYear
-	case strings.Contains(file, "_2021"):
-		return year >= snapshotYear
 	default:
 		return true
 	}
@@ -134,23 +129,28 @@ func muteAnnotations(copied *labtree.Tree) error {
 	return nil
 }
 
-// keepDaemons prepares a directory below work in which the tests of a lab find their servers' programs.
-// It returns that directory, and shell commands that copy the programs there from where labrun test has
-// built them.
-func keepDaemons(tree *labtree.Tree, work string) (dir, commands string, err error) {
-	src := filepath.Join(work, "run", "src")
+// keepDaemons returns shell commands that copy the servers' programs from where labrun test has built
+// them to where the tests of a lab find them, if they run in dir.
+func keepDaemons(tree *labtree.Tree, dir string) (commands string, err error) {
 	for _, daemon := range tree.Daemons() {
 		program := strings.TrimSuffix(tree.DaemonFile(daemon), ".go")
-		fromTests, _ := filepath.Rel(tree.Dir, program) // all of these paths are absolute
-		fromSrc, _ := filepath.Rel(tree.Src, program)
-		kept := filepath.Join(src, fromSrc)
+		fromTests, _ := filepath.Rel(tree.Dir, program) // both are absolute
+		kept := filepath.Join(dir, fromTests)
 		if err := os.MkdirAll(filepath.Dir(kept), 0o777); err != nil {
-			return "", "", err
+			return "", err
 		}
 		commands += fmt.Sprintf("cp %s %s || exit\n", shellQuote(fromTests), shellQuote(kept))
 	}
-	dir = filepath.Join(src, tree.RaftDir())
-	return dir, commands, os.MkdirAll(dir, 0o777)
+	return commands, nil
+}
+
+// workingDir returns a new directory below work with the files that the tree's tests find around them.
+func workingDir(tree *labtree.Tree, work string) (string, error) {
+	root := filepath.Join(work, "run")
+	if filepath.Base(tree.Src) != "src" {
+		root = filepath.Join(root, "src") // the harness of 2026 looks for this name
+	}
+	return mirror.ReadWorkdir(tree.Src, tree.Dir).CopyTo(root)
 }
 
 func shellQuote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }

@@ -15,7 +15,8 @@ var preset = bench.Preset{
 
 Compares Pontoon with etcd-io/raft, hashicorp/raft, TiKV's raft and a textbook Raft behind
 the lab interface: one client with commands of 16 B and of 1 KiB, 64 commands in flight,
-and two of the lab's tests. labrun bench has all rows. A run that times out is not repeated.
+and two of the lab's tests. labrun bench has all rows. A run that times out is not repeated,
+and is compared with as many commands of the others as it has finished.
 With -lab and without -impl, that checkout's Raft is added: labrun compare -lab ~/6.5840
 In a project of labrun new, the default compares its Raft with Pontoon and TiKV's.
 

@@ -13,12 +13,6 @@ import (
 	"time"
 )
 
-// probeRaft is what the Rafts of all years have. Snapshot came in 2021, and Kill went in 2026.
-type probeRaft interface {
-	Start(command interface{}) (int, int, bool)
-	GetState() (int, bool)
-}
-
 // probeMsg is an ApplyMsg of any year.
 type probeMsg struct {
 	CommandValid bool
@@ -34,6 +28,7 @@ type probeMsg struct {
 const (
 	probeUnknown = -1      // the command came by a snapshot
 	probeLost    = -2      // a waiter's command will not be applied where it was to be
+	probeNoOp    = -3      // the Raft has appended the entry itself
 	probeWarmUp  = 1 << 24 // command numbers from here on are not part of the load
 )
 
@@ -46,6 +41,7 @@ var probeFiller = strings.Repeat("pontoon bench. ", 1<<12)
 
 // A probeServer is one Raft with the service on top of it.
 type probeServer struct {
+	made    interface{} // what Make has returned
 	rf      probeRaft
 	applyCh chan probeApplyMsg
 	applied int64 // atomic: highest index applied
@@ -79,32 +75,33 @@ func newProbeCluster(servers, snapshotEvery int) *probeCluster {
 
 func (c *probeCluster) makeRafts() {
 	for i, s := range c.servers {
-		s.rf = c.net.make(i, s.applyCh)
-		go c.serve(s)
+		go c.serve(s) // Make may send on applyCh
+		s.made = c.net.start(i, s.applyCh)
+		s.rf = probeBind(s.made)
 	}
 }
 
 func (c *probeCluster) kill() {
 	for _, s := range c.servers {
-		if rf, ok := s.rf.(interface{ Kill() }); ok {
+		if rf, ok := s.made.(interface{ Kill() }); ok {
 			rf.Kill()
 		}
 	}
 	c.net.cleanup()
 }
 
-// serve is a server's service: it notes what is applied and snapshots it.
+// serve is a server's service: it notes what is applied and snapshots it. Like the lab's
+// harness, it ignores other messages unless it takes snapshots.
 func (c *probeCluster) serve(s *probeServer) {
 	for applied := range s.applyCh {
 		m := probeRead(applied)
-		switch {
-		case m.CommandValid:
+		if m.CommandValid && m.CommandIndex > 0 { // index 0 is a placeholder
 			s.applyCommand(m)
 			if c.snapshotEvery > 0 && m.CommandIndex%c.snapshotEvery == 0 {
-				s.rf.(interface{ Snapshot(int, []byte) }).Snapshot(m.CommandIndex, probeSnapshot(m.CommandIndex))
+				probeCall(probeMethod(s.made, "Snapshot"), m.CommandIndex, probeSnapshot(m.CommandIndex))
 			}
-		case m.SnapshotValid:
-			if probeInstall(s.rf, m) {
+		} else if c.snapshotEvery > 0 {
+			if m = probeReadSnapshot(applied); m.SnapshotIndex > 0 && probeInstall(s.made, m) {
 				s.applySnapshot(m)
 			}
 		}
@@ -119,8 +116,14 @@ func (s *probeServer) applyCommand(m probeMsg) {
 		if n, err := strconv.Atoi(text[:8]); err == nil {
 			id = n
 		}
+	} else if m.Command == nil {
+		id = probeNoOp
 	}
 	s.mu.Lock()
+	if m.CommandIndex < len(s.ids) && id != probeUnknown && s.ids[m.CommandIndex] == id {
+		s.mu.Unlock()
+		return // the tests of parts A and B allow a repetition
+	}
 	if m.CommandIndex != len(s.ids) {
 		s.fault("index %d came where %d was next", m.CommandIndex, len(s.ids))
 	}

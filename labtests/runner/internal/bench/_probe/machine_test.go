@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/ioutil"
 	"math"
+	"os"
 	"runtime"
 	"sort"
 	"strconv"
@@ -18,7 +19,7 @@ import (
 )
 
 // probeResult is the line of JSON that the driver reads: figures by name,
-// timed_out, and faults.
+// timed_out, faults, and prefixes.
 type probeResult map[string]interface{}
 
 func (r probeResult) fault(format string, args ...interface{}) {
@@ -30,13 +31,15 @@ func (r probeResult) faults() []string {
 	return faults
 }
 
-// print writes the line, and fails the test if there are faults.
+// print writes the line, and fails the test if there are faults. The line has its own file, because a Raft may print anything.
 func (r probeResult) print(t *testing.T) {
 	line, err := json.Marshal(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	fmt.Printf("\nPONTOONPROBE %s\n", line)
+	if err := ioutil.WriteFile(os.Getenv("PROBE_RESULT"), line, 0666); err != nil {
+		t.Fatal(err)
+	}
 	for _, fault := range r.faults() {
 		t.Error(fault)
 	}

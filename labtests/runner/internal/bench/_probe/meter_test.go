@@ -2,6 +2,7 @@ package raft
 
 import (
 	"runtime"
+	"sync/atomic"
 	"time"
 )
 
@@ -38,7 +39,7 @@ func (r probeResult) judge(l *probeLoad) {
 	}
 	seen := map[int]bool{}
 	for _, id := range agreed {
-		if seen[id] {
+		if seen[id] && id != probeNoOp {
 			twice++
 		}
 		seen[id] = true
@@ -46,7 +47,7 @@ func (r probeResult) judge(l *probeLoad) {
 	if misplaced > 0 {
 		r.fault("%d commands are not at the index where they must be", misplaced)
 	}
-	if _, changes := l.c.currentLeader(); twice > 0 && changes == 0 { // after a change of leader clients repeat themselves
+	if twice > 0 && atomic.LoadInt32(&l.repeated) == 0 {
 		r.fault("%d commands were applied twice", twice)
 	}
 }
@@ -89,4 +90,65 @@ func (l *probeLoad) appliedEverywhere() int {
 		s.mu.Unlock()
 	}
 	return len(seen)
+}
+
+// probeMilestone is the moment at which a number of commands had been applied.
+type probeMilestone struct {
+	ops  int
+	at   time.Time
+	rpcs int64
+}
+
+// reached notes a milestone if ops is a round number: 1 to 9, 10 to 90, 100 to 900 and so on.
+// One goroutine calls it, for each command in order.
+func (l *probeLoad) reached(ops int) {
+	digit := ops
+	for digit%10 == 0 {
+		digit /= 10
+	}
+	if digit < 10 {
+		l.milestones = append(l.milestones, probeMilestone{ops, time.Now(), l.c.net.rpcs()})
+	}
+}
+
+// prefixes returns the results up to each milestone. With them, a run that times out can be compared
+// with an equally long part of another.
+func (l *probeLoad) prefixes(before probeSample, latencies []time.Duration) map[int]map[string]float64 {
+	all := map[int]map[string]float64{}
+	for _, m := range l.milestones {
+		all[m.ops] = map[string]float64{
+			"ops_per_s":   float64(m.ops) / m.at.Sub(before.at).Seconds(),
+			"rpcs_per_op": float64(m.rpcs-before.rpcs) / float64(m.ops),
+			"p50_ms":      probeQuantile(latencies[:m.ops], 0.5), // this sorts the prefix, which stays a part of the next
+		}
+	}
+	return all
+}
+
+// probeSlow is the latency from which the heartbeats may be the cause. The lab allows no interval below 34 ms.
+const probeSlow = 15 * time.Millisecond
+
+// heartbeat notes the time between the RPCs that a follower of an idle leader receives.
+func (r probeResult) heartbeat(c *probeCluster) {
+	const intervals = 3
+	follower := 0
+	if leader, _ := c.currentLeader(); leader == c.servers[0] {
+		follower = 1
+	}
+	time.Sleep(probeSlow) // the leader may still announce its last commit
+	var times []float64
+	count := c.net.received(follower)
+	for begin := time.Now(); len(times) <= intervals && time.Since(begin) < time.Second; time.Sleep(time.Millisecond) {
+		if now := c.net.received(follower); now > count {
+			count = now
+			times = append(times, time.Since(begin).Seconds()*1e3)
+		}
+	}
+	var gaps []float64
+	for i := 1; i < len(times); i++ {
+		gaps = append(gaps, times[i]-times[i-1])
+	}
+	if gaps != nil {
+		r["heartbeat_ms"] = probeMedian(gaps)
+	}
 }

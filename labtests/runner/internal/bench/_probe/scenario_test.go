@@ -45,6 +45,9 @@ type probeLoad struct {
 	probeScenario
 	c        *probeCluster
 	deadline time.Time
+	repeated int32 // atomic: a client has started a command again
+
+	milestones []probeMilestone // in the modes seq and outstanding
 
 	mu        sync.Mutex
 	expected  map[int]int     // the index at which each command must have been applied
@@ -64,16 +67,16 @@ func (l *probeLoad) submit(id int) (server *probeServer, index, term int, ok boo
 	return nil, 0, 0, false
 }
 
-// wait waits until server applies command id at index. False: it never will, as
-// far as one can know, or the deadline has come.
-func (l *probeLoad) wait(server *probeServer, index, id int, alarm <-chan time.Time) bool {
+// wait waits until server applies command id at index. It returns false if the server no longer
+// leads the command's term, or the deadline has come.
+func (l *probeLoad) wait(server *probeServer, index, term, id int, alarm <-chan time.Time) bool {
 	applied := server.await(index)
 	for {
 		select {
 		case got := <-applied:
 			return got == id || got == probeUnknown
 		case <-alarm:
-			if _, leads := server.rf.GetState(); !leads || time.Now().After(l.deadline) {
+			if now, leads := server.rf.GetState(); !leads || now != term || time.Now().After(l.deadline) {
 				return false
 			}
 		}
@@ -89,12 +92,16 @@ func (l *probeLoad) client(next func() (int, bool)) {
 	for id, more := next(); more; id, more = next() {
 		began := time.Now()
 		for time.Now().Before(l.deadline) {
-			server, index, _, ok := l.submit(id)
-			if ok && l.wait(server, index, id, alarm.C) {
+			server, index, term, ok := l.submit(id)
+			if ok && l.wait(server, index, term, id, alarm.C) {
 				latencies = append(latencies, time.Since(began))
 				expected[id] = index
+				if l.mode == "seq" && id < probeWarmUp {
+					l.reached(len(latencies))
+				}
 				break
 			}
+			atomic.StoreInt32(&l.repeated, 1)
 		}
 	}
 	l.mu.Lock()
@@ -150,9 +157,9 @@ func (l *probeLoad) pipe() {
 
 // probeFlight is a command on its way.
 type probeFlight struct {
-	id, index int
-	server    *probeServer
-	began     time.Time
+	id, index, term int
+	server          *probeServer
+	began           time.Time
 }
 
 // outstanding keeps n commands on their way: one goroutine starts another as soon
@@ -168,10 +175,14 @@ func (l *probeLoad) outstanding(n int) {
 		defer close(done)
 		alarm := time.NewTicker(250 * time.Millisecond)
 		defer alarm.Stop()
+		isStuck := false // at the deadline; each further command would wait for the alarm
 		for f := range flights {
-			if l.wait(f.server, f.index, f.id, alarm.C) {
+			if !isStuck && l.wait(f.server, f.index, f.term, f.id, alarm.C) {
 				l.latencies = append(l.latencies, time.Since(f.began))
 				l.expected[f.id] = f.index
+				l.reached(len(l.latencies))
+			} else {
+				isStuck = time.Now().After(l.deadline)
 			}
 			free <- true
 		}
@@ -179,11 +190,11 @@ func (l *probeLoad) outstanding(n int) {
 	for id := 0; id < l.commands && time.Now().Before(l.deadline); id++ {
 		<-free
 		began := time.Now()
-		server, index, _, ok := l.submit(id)
+		server, index, term, ok := l.submit(id)
 		if !ok {
 			break
 		}
-		flights <- probeFlight{id, index, server, began}
+		flights <- probeFlight{id, index, term, server, began}
 	}
 	close(flights)
 	<-done
@@ -230,18 +241,23 @@ func (l *probeLoad) highest() int {
 	return int(highest)
 }
 
-// settle runs n more commands, numbered from first on, and waits until every server
+// settle runs up to n more commands, numbered from first on, and waits until every server
 // has applied what any server has. It takes at least one command: a new leader
 // commits what it has of older terms only together with one of its own (§5.4.2).
 func (l *probeLoad) settle(first, n int) bool {
-	l.deadline = time.Now().Add(20 * time.Second)
-	id := first - 1
-	l.client(func() (int, bool) { id++; return id, id < first+n })
-	return l.untilApplied(l.highest(), l.deadline)
+	const enough = 200 * time.Millisecond // for a slow Raft
+	begin, id := time.Now(), first-1
+	l.deadline = begin.Add(20 * time.Second)
+	l.client(func() (int, bool) {
+		id++
+		return id, id == first || (id < first+n && time.Since(begin) < enough)
+	})
+	_, isApplied := l.expected[first]
+	return isApplied && l.untilApplied(l.highest(), l.deadline)
 }
 
-// warmUp runs a few commands before anything is measured.
-func (l *probeLoad) warmUp(t *testing.T) {
+// warmUp runs a few commands before anything is measured, and returns their median latency.
+func (l *probeLoad) warmUp(t *testing.T) time.Duration {
 	l.c.leaderMu.Lock()
 	led := l.c.findLeader(20 * time.Second)
 	l.c.leaderMu.Unlock()
@@ -249,9 +265,11 @@ func (l *probeLoad) warmUp(t *testing.T) {
 		t.Fatalf("no leader within 20 s")
 	}
 	if !l.settle(probeWarmUp, 20) {
-		t.Fatalf("the servers did not apply the first 20 commands within 20 s%s", l.c.faultsSoFar())
+		t.Fatalf("the servers did not apply the first commands within 20 s%s", l.c.faultsSoFar())
 	}
+	latency := time.Duration(probeQuantile(l.latencies, 0.5) * float64(time.Millisecond))
 	l.latencies = nil
+	return latency
 }
 
 // TestPontoonProbe runs one scenario and prints what it measured.
@@ -266,7 +284,9 @@ func TestPontoonProbe(t *testing.T) {
 	r := probeResult{}
 	threads, goroutines := probeStatus("Threads:"), runtime.NumGoroutine()
 	c.makeRafts()
-	l.warmUp(t)
+	if latency := l.warmUp(t); sc.mode == "seq" && latency >= probeSlow {
+		r.heartbeat(c)
+	}
 	if sc.mode == "idle" {
 		r.rest(sc.servers, threads, float64(goroutines))
 	}
@@ -283,6 +303,7 @@ func TestPontoonProbe(t *testing.T) {
 		ops = l.appliedEverywhere()
 	}
 	r["timed_out"] = late
+	r["prefixes"] = l.prefixes(before, l.latencies)
 	r.measured(before, after, ops, l.latencies)
 	if !late && !l.settle(probeWarmUp+20, 1) {
 		r.fault("some servers still lacked commands after 20 s of rest")

@@ -1,0 +1,161 @@
+package benchreport
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+)
+
+// The keys of values that only labrun's probe reports.
+const (
+	rpcsKey      = "rpcs_per_op"
+	heartbeatKey = "heartbeat_ms"
+)
+
+// A question is one line of the answer for the user's Raft.
+type question struct {
+	label string
+	rows  string // the first row whose name starts so, and that has a value, answers it
+	key   string
+	unit  string
+	// The words for another Raft with a lower, about the same and a higher value. The first and the last have a factor.
+	lower, same, higher string
+}
+
+var questions = []question{
+	{"Latency", "seq/", MedianLatency.Key, "ms for a command", "is %s times as fast", "is about as fast", "takes %s times as long"},
+	{"Throughput with one client", "seq/", Throughput.Key, "commands a second", "takes %s times as long", "is about as fast", "is %s times as fast"},
+	{"Throughput with many in flight", "outstanding", Throughput.Key, "commands a second", "takes %s times as long", "is about as fast", "is %s times as fast"},
+	{"RPCs", "seq/", rpcsKey, "for a command", "sends %s as many", "sends about as many", "sends %s times as many"},
+}
+
+// answer says in plain words how one of the user's Rafts compares.
+func (d *Document) answer(w io.Writer, yours int) {
+	impl := d.Implementations[yours]
+	if impl.Failure != "" {
+		fmt.Fprintln(w)
+		wrap(w, "", fmt.Sprintf("Your Raft (%s) does not build:", impl.Name))
+		fmt.Fprintln(w, "  "+impl.Failure) // an editor finds the position only if it is on one line
+		return
+	}
+	var lines []string
+	for _, q := range questions {
+		if line := d.answerTo(q, yours); line != "" {
+			lines = append(lines, line)
+		}
+	}
+	if lines == nil {
+		return
+	}
+	fmt.Fprintln(w)
+	wrap(w, "", fmt.Sprintf("Your Raft (%s):", impl.Name))
+	for _, line := range append(lines, d.heartbeatRemark(yours)) {
+		wrap(w, "  ", line)
+	}
+}
+
+// rowWith returns the first row with a prefix in which an implementation has a value. Otherwise it returns false,
+// and the first such row in which it ran, if any.
+func (d *Document) rowWith(prefix, key string, implementation int) (ran Row, ok bool) {
+	for _, s := range d.Sections {
+		for _, r := range s.Rows {
+			c := r.Cells[implementation]
+			if !strings.HasPrefix(r.Name, prefix) || c.Runs == 0 {
+				continue
+			}
+			if _, ok := c.value(key); ok {
+				return r, true
+			}
+			if ran.Cells == nil {
+				ran = r
+			}
+		}
+	}
+	return ran, false
+}
+
+// answerTo returns "" if the Raft ran in no row that answers the question.
+func (d *Document) answerTo(q question, yours int) string {
+	r, ok := d.rowWith(q.rows, q.key, yours)
+	switch {
+	case r.Cells == nil:
+		return ""
+	case !ok && r.Cells[yours].Failure != "":
+		return fmt.Sprintf("%s: no result, because %s failed (see above).", q.label, r.Name)
+	case !ok:
+		return q.label + ": it finished no command in time."
+	}
+	var clauses []string
+	for _, other := range d.references(r, yours) {
+		equal, _ := r.equalWork(other, yours)
+		if ratio, ok := equal.quotient(other, yours, q.key); ok && ratio.value > 0 {
+			clauses = append(clauses, shorten(d.Implementations[other].Name)+" "+q.words(ratio))
+		}
+	}
+	own := fmt.Sprintf("%s: %s %s", q.label, number(r.Cells[yours].Values[q.key]), q.unit)
+	return strings.Join(append([]string{own}, clauses...), "; ") + "."
+}
+
+// words describes another Raft, given its value divided by the user's.
+func (q question) words(ratio quotient) string {
+	switch {
+	case ratio.isTie():
+		return q.same
+	case ratio.value > 1:
+		return fmt.Sprintf(q.higher, rounded(ratio.value))
+	case q.key == rpcsKey:
+		return fmt.Sprintf(q.lower, rounded(100*ratio.value)+" %")
+	default:
+		return fmt.Sprintf(q.lower, rounded(1/ratio.value))
+	}
+}
+
+// rounded prints a positive number with two significant digits.
+func rounded(x float64) string {
+	exponent := math.Floor(math.Log10(x)) - 1
+	if exponent < 0 {
+		return fmt.Sprintf("%.*f", int(-exponent), x)
+	}
+	unit := math.Pow(10, exponent)
+	return number(math.Round(x/unit) * unit)
+}
+
+// references returns the implementations of a row with which a user's Raft is compared in words:
+// Pontoon and the textbook Raft, or else the first other one.
+func (d *Document) references(r Row, yours int) []int {
+	var usual, all []int
+	for i, impl := range d.Implementations {
+		if i == yours || r.Cells[i].whyNoRatio() != "" {
+			continue
+		}
+		all = append(all, i)
+		if slices.Contains([]string{"pontoon", "textbook"}, impl.Name) {
+			usual = append(usual, i)
+		}
+	}
+	if usual == nil {
+		return all[:min(len(all), 1)]
+	}
+	return usual
+}
+
+// heartbeatRemark returns a sentence if each command seems to wait for heartbeats, and otherwise "".
+func (d *Document) heartbeatRemark(yours int) string {
+	r, ok := d.rowWith("seq/", heartbeatKey, yours)
+	if !ok {
+		return ""
+	}
+	values := r.Cells[yours].Values
+	multiple := ""
+	switch intervals := values[MedianLatency.Key] / values[heartbeatKey]; {
+	case intervals >= 0.7 && intervals < 1.5:
+	case intervals >= 1.5 && intervals < 2.5:
+		multiple = "twice "
+	default:
+		return ""
+	}
+	return fmt.Sprintf("Its latency is about %sits heartbeat interval of %s ms, so each command probably waits for a heartbeat. "+
+		"Let Start send the new entry immediately. See slow-replication in: labrun guide other-findings", multiple, rounded(values[heartbeatKey]))
+}
