@@ -246,8 +246,8 @@ type tail struct {
 	seed uint64
 }
 
-// scan shows each event of a file to see, At in Unix time. After an error the
-// tail is before what is wrong, or what see would not have.
+// scan calls see for each event of a file, with At in Unix time. After an error, the returned
+// tail is the start of the record that is corrupt or that see rejected.
 func scan(r *bufio.Reader, see func(e Event) error) (t tail, err error) {
 	header := make([]byte, headerSize)
 	n, err := io.ReadFull(r, header)
