@@ -12,6 +12,22 @@ import (
 // WithNeighbors is [Make] for a copy that is only compiled. The copy also has links to whatever the tree can
 // import from outside its Src: the rest of its module, its workspace or its GOPATH, and replaced modules.
 func WithNeighbors(tree *labtree.Tree, dir string) (*labtree.Tree, error) {
+	m, err := copySrc(tree, dir)
+	if err != nil || labtree.Within(tree.Src, tree.Raft) {
+		return m, err
+	}
+	// Package raft is a link that leads out of Src. Files that are added to the copy must not follow it.
+	m.Raft = filepath.Join(m.Src, tree.RaftDir())
+	if tree.Dir == tree.Raft {
+		m.Dir = m.Raft
+	}
+	if err := os.RemoveAll(m.Raft); err != nil {
+		return nil, err
+	}
+	return m, copyTree(tree.Raft, m.Raft, nil)
+}
+
+func copySrc(tree *labtree.Tree, dir string) (*labtree.Tree, error) {
 	top := commonParent(tree)
 	if top == tree.Src {
 		m, err := Make(tree, dir)

@@ -39,3 +39,22 @@ func TestCopyReachesWhatTheTreeImportsFromOutside(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyOfALinkedRaftIsADirectoryOfItsOwn(t *testing.T) {
+	top := t.TempDir()
+	tree := &labtree.Tree{Src: top + "/src", Raft: top + "/raft", Dir: top + "/raft", ModDir: top}
+	write(t, tree.Raft+"/raft.go", "package raft")
+	write(t, tree.Src+"/labrpc/labrpc.go", "package labrpc")
+	if err := os.Symlink("../raft", tree.Src+"/raft"); err != nil {
+		t.Fatal(err)
+	}
+	m, err := WithNeighbors(tree, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	write(t, m.Dir+"/probe_test.go", "package raft")
+	_, missing := os.Stat(m.Src + "/raft/raft.go")
+	if _, err := os.Stat(tree.Dir + "/probe_test.go"); err == nil || missing != nil {
+		t.Errorf("the checkout was written to, or the copy lacks raft.go (%v)", missing)
+	}
+}
