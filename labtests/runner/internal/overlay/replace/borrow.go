@@ -55,11 +55,11 @@ func (f *sorter) countBroken(harness, candidates []string) int {
 	return ofHarness*len(candidates) + len(f.complaints(slices.Concat(harness, candidates), nil, anyError))
 }
 
-// needsSetUp reports whether a variable was lent that does not get its value in its declaration.
+// needsSetUp reports whether a variable was lent. Even one with an initial value, such as an empty map, may be filled by Make.
 func needsSetUp(lenders []*lender) bool {
 	for _, l := range lenders {
 		for _, loan := range l.lent {
-			if variable, ok := loan.node.(*ast.ValueSpec); ok && variable.Values == nil {
+			if _, isVariable := loan.node.(*ast.ValueSpec); isVariable {
 				return true
 			}
 		}

@@ -105,6 +105,7 @@ func TestCheckoutsOwnPrinterComesFirst(t *testing.T) {
 		{`DPrintf("x")`, logged, false}, // only the replaced Make may set its variable
 		{`DPrintf("x")`, "func DPrintf(format string) { halfWritten() }", false},
 		{`DPrintf("x")`, "func DPrintf(format string) { _ = Raft{}.log }", false},
+		{`DPrintf("x")`, "var out = map[int]*Raft{}; func DPrintf(format string) { _ = *out[0] }", false},
 		{`DPrintf("x")`, "", false},
 	} {
 		f := &sorter{Files: plan(t, smallLab(t, "Make(nil, 0, nil); "+c.call, "", c.own)).Tested}
