@@ -41,10 +41,10 @@ func (t *Tree) readArguments(h *harness) {
 				t.Arguments = append(t.Arguments, Argument{Role: Other, Unknown: p.Name})
 			}
 		case !isVariadic:
-			t.Arguments = append(t.Arguments, t.additional(file, call, call.Args[i]))
+			t.Arguments = append(t.Arguments, t.additional(file, call, call.Args[i], false))
 		case !call.Ellipsis.IsValid():
 			for _, value := range call.Args[i:] {
-				if optional := t.additional(file, call, value); optional.New != "" {
+				if optional := t.additional(file, call, value, true); optional.New != "" {
 					t.Arguments = append(t.Arguments, optional)
 				}
 			}
@@ -76,7 +76,8 @@ func (f sourceFile) acceptsSendsBefore(call *ast.CallExpr, channel ast.Expr) boo
 }
 
 // additional repeats an argument of the harness's call, unless it uses a local variable other than the server's index.
-func (t *Tree) additional(f sourceFile, call *ast.CallExpr, value ast.Expr) Argument {
+// Make works without an optional one, so that must not use the package's declarations either, which may need a set-up.
+func (t *Tree) additional(f sourceFile, call *ast.CallExpr, value ast.Expr, isOptional bool) Argument {
 	unknown := Argument{Role: Other, Unknown: types.ExprString(value)}
 	argument, me := Argument{Role: Other}, "_"
 	index := call.Args[indexOf(t.Make, Me)]
@@ -102,8 +103,8 @@ func (t *Tree) additional(f sourceFile, call *ast.CallExpr, value ast.Expr) Argu
 		}
 		isGlobal := ident.Obj != nil && f.Scope.Lookup(ident.Name) == ident.Obj
 		isLocal := ident.Obj != nil && !isGlobal && (ident.Obj.Pos() < value.Pos() || ident.Obj.Pos() >= value.End())
-		isOfTests := f.isExternal() && (isGlobal || isUnresolved) && types.Universe.Lookup(ident.Name) == nil
-		if isLocal || isOfTests {
+		isOfPackage := (isGlobal || isUnresolved) && types.Universe.Lookup(ident.Name) == nil
+		if isLocal || (isOfPackage && (isOptional || f.isExternal())) {
 			return unknown
 		}
 	}

@@ -12,7 +12,7 @@ func TestArgumentsRepeatTheHarnessesCall(t *testing.T) {
 		{", limit int", ", 3*size", "[] " + usual + `{Role: "_", New: func(i int) interface{} { return 3 * size }}, []`},
 		{", name string", `, fmt.Sprint(i)`, `[fmt "fmt"] ` + usual + `{Role: "_", New: func(i int) interface{} { return fmt.Sprint(i) }}, []`},
 		{", n int", ", local", "[] " + usual + `{Role: "_"}, [Make gets a zero value in place of local, which only the harness can compute]`},
-		{", options ...int", ", 1, local", "[] " + usual + `{Role: "_", New: func(i int) interface{} { return 1 }}, []`},
+		{", options ...int", ", 1, local, stats[i], statsOf(i)", "[] " + usual + `{Role: "_", New: func(i int) interface{} { return 1 }}, []`},
 		{", options ...int", "", "[] " + usual + "[]"},
 		{", disk Disk", ", disks[i]", "[] " + usual + `{Role: "persister", New: func(int) interface{} { return newDisk() }}, []`},
 	} {
