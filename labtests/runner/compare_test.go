@@ -62,6 +62,9 @@ func TestCompareMovesOtherRaftsOutOfACheckoutThatFitsOnlyItsOwn(t *testing.T) {
 		if !strings.Contains(summary, "pontoon ran in the bundled lab, because it "+reason) || !strings.Contains(summary, "ms for a command; pontoon ") {
 			t.Error(summary)
 		}
+		if strings.Contains(summary, "The same for all") || !strings.HasSuffix(summary, "unfair to your Raft.") {
+			t.Errorf("the report does not say that the networks differ: %s", summary)
+		}
 	}
 }
 

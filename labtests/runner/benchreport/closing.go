@@ -17,6 +17,11 @@ func (d *Document) closing(w io.Writer) {
 	for _, yours := range d.Yours {
 		d.answer(w, yours)
 	}
+	if len(d.Moved) > 0 {
+		fmt.Fprintln(w)
+		wrap(w, "", "Caution: some Rafts ran on the bundled lab's labrpc and Persister, and not on your checkout's (see above). "+
+			"If you have made yours slower, for example with a delay, these ratios are unfair to your Raft.")
+	}
 }
 
 // writeAdvantages writes the main ratios. A higher ratio is always better for the first implementation.

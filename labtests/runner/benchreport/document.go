@@ -28,6 +28,7 @@ type Document struct {
 	CPUModel string   `json:"cpu_model,omitempty"` // see CPUModel
 	Notes    []string `json:"notes,omitempty"`     // a sentence for each implementation that is left out or unfinished
 	Yours    []int    `json:"yours,omitempty"`     // the places in Implementations of the user's own Rafts
+	Moved    []int    `json:"moved,omitempty"`     // the places of those that ran in the bundled lab, and not in the user's checkout
 }
 
 // Format is the version of documents that this program reads and writes.

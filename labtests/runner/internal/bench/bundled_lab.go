@@ -3,7 +3,10 @@ package bench
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
+	"pontoon.dev/labrun/benchreport"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 )
@@ -31,4 +34,15 @@ func (b *builder) moveToBundledLab(ctx context.Context, impl *implementation, se
 		b.notes = append(b.notes, fmt.Sprintf("%s ran in the bundled lab, because %s", impl.Name, why))
 	}
 	return err
+}
+
+// dropClaimOfOneNetwork corrects the sections' terms for a document whose Rafts ran in different labs.
+func dropClaimOfOneNetwork(d *benchreport.Document) {
+	for i := range d.Sections {
+		terms := slices.Clone(d.Sections[i].Terms)
+		for j := range terms {
+			terms[j] = strings.Replace(terms[j], "The same for all:", "For each Raft, from the lab in which it ran:", 1)
+		}
+		d.Sections[i].Terms = terms
+	}
 }

@@ -200,6 +200,9 @@ func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 		d.Notes = append(d.Notes, "The measurement was interrupted, so this report is incomplete.")
 	}
 	for i, impl := range impls {
+		if !impl.isUsers && impl.tree != b.tree {
+			d.Moved = append(d.Moved, i)
+		}
 		if impl.isUsers {
 			d.Yours = append(d.Yours, i)
 		}
@@ -207,6 +210,9 @@ func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 			impl.About += " " + aboutDirect[impl.raft]
 		}
 		d.Implementations = append(d.Implementations, impl.Implementation)
+	}
+	if len(d.Moved) > 0 {
+		dropClaimOfOneNetwork(d)
 	}
 	return d, err
 }
