@@ -153,7 +153,7 @@ func (c *bulk) expectFewOffers(most int, setFault func(isOn bool)) {
 		time.Sleep(5 * time.Second)
 	}
 	if offers := strings.Count(c.Logs(), "this leader avoids leadership"); offers < 2 || offers > most {
-		c.Errorf("there were %d offers, want 2 to %d", offers, most)
+		c.Errorf("there were %d offers, want 2 to %d\n%s", offers, most, c.Logs())
 	}
 }
 
@@ -164,6 +164,28 @@ func TestVoterThatKeepsCrashingGetsFewOffers(t *testing.T) {
 				c.Crash(1)
 			} else {
 				c.Start(1)
+			}
+		})
+	})
+}
+
+func TestLeadershipReturnsAfterEachOrderlyRestart(t *testing.T) {
+	runAvoiding(t, 3, 2, func(c *bulk) {
+		for range 8 {
+			c.must(c.Nodes[1].Shutdown(c.Context()))
+			time.Sleep(3 * time.Second)
+			c.Start(1)
+			time.Sleep(5 * time.Second)
+			c.expectLeaderAmong(1)
+		}
+	})
+}
+
+func TestVoterThatKeepsReturningTheLeadershipGetsFewOffers(t *testing.T) {
+	runAvoiding(t, 3, 2, func(c *bulk) {
+		c.expectFewOffers(1+3, func(bool) { // one of the first election, and three from server 2
+			if c.Nodes[1].State().Role == raft.Leader {
+				c.must(c.Nodes[1].TransferLeadership(c.Context(), 2))
 			}
 		})
 	})
