@@ -22,7 +22,10 @@ func waitForHeartbeat(t *testing.T, dir string) error {
 func (l *lab) compare(args ...string) (summary string, d *benchreport.Document) {
 	l.t.Helper()
 	file := filepath.Join(l.t.TempDir(), "results.json")
-	out, _ := l.must(append([]string{"compare", "-lab", l.dir, "-only", "^seq/3x2000x16$", "-repeats", "1", "-json", file}, args...)...)
+	code, out, words := l.in(".", nil, append([]string{"compare", "-lab", l.dir, "-only", "^seq/3x2000x16$", "-repeats", "1", "-json", file}, args...)...)
+	if (code != 0) != strings.Contains(out, "FAILED") {
+		l.t.Fatalf("exit code %d\n%s%s", code, out, words)
+	}
 	l.checkUntouched()
 	d, err := benchreport.Read(file)
 	if err != nil {
@@ -52,7 +55,7 @@ func TestCompareMovesOtherRaftsOutOfACheckoutThatFitsOnlyItsOwn(t *testing.T) {
 	t.Parallel()
 	for reason, change := range map[string]string{
 		"does not build": "_ = rf.votedFor",
-		"does not run":   "\n}\n\nfunc init() {\n\tif _, isPontoon := interface{}(&Raft{}).(interface{ Step([]byte, *[]byte) }); isPontoon && os.Getenv(\"PROBE_MODE\") != \"\" {\n\t\tos.Exit(3)\n\t}",
+		"FAILED":         "\n}\n\nfunc init() {\n\tif _, isPontoon := interface{}(&Raft{}).(interface{ Step([]byte, *[]byte) }); isPontoon && os.Getenv(\"PROBE_MODE\") != \"\" {\n\t\tos.Exit(3)\n\t}",
 	} {
 		l := studentLab(t, 2023, func(src string) error {
 			return edit(t, filepath.Join(src, "raft/config.go"), "\t\"log\"\n", "\t\"log\"\n\t\"os\"\n",

@@ -21,6 +21,7 @@ type question struct {
 	key   string
 	unit  string
 	// The words for another Raft with a lower, about the same and a higher value. The first and the last have a factor.
+	// Without words for a lower value, those for a higher one are said of the user's Raft.
 	lower, same, higher string
 }
 
@@ -28,7 +29,7 @@ var questions = []question{
 	{"Latency", "seq/", MedianLatency.Key, "ms for a command", "is %s times as fast", "is about as fast", "takes %s times as long"},
 	{"Throughput with one client", "seq/", Throughput.Key, "commands a second", "takes %s times as long", "is about as fast", "is %s times as fast"},
 	{"Throughput with many in flight", "outstanding", Throughput.Key, "commands a second", "takes %s times as long", "is about as fast", "is %s times as fast"},
-	{"RPCs", "seq/", rpcsKey, "for a command", "sends %s as many", "sends about as many", "sends %s times as many"},
+	{"RPCs", "seq/", rpcsKey, "for a command", "", "sends about as many", "sends %s times as many"},
 }
 
 // answer says in plain words how one of the user's Rafts compares.
@@ -89,9 +90,9 @@ func (d *Document) answerTo(q question, yours int) string {
 	}
 	var clauses []string
 	for _, other := range d.references(r, yours) {
-		equal, _ := r.equalWork(other, yours)
+		equal, commands := r.equalWork(other, yours)
 		if ratio, ok := equal.quotient(other, yours, q.key); ok && ratio.value > 0 {
-			clauses = append(clauses, shorten(d.Implementations[other].Name)+" "+q.words(ratio))
+			clauses = append(clauses, q.words(shorten(d.Implementations[other].Name), ratio)+d.conditions(other, commands))
 		}
 	}
 	own := fmt.Sprintf("%s: %s %s", q.label, number(r.Cells[yours].Values[q.key]), q.unit)
@@ -99,17 +100,32 @@ func (d *Document) answerTo(q question, yours int) string {
 }
 
 // words describes another Raft, given its value divided by the user's.
-func (q question) words(ratio quotient) string {
+func (q question) words(other string, ratio quotient) string {
 	switch {
 	case ratio.isTie():
-		return q.same
+		return other + " " + q.same
 	case ratio.value > 1:
-		return fmt.Sprintf(q.higher, rounded(ratio.value))
-	case q.key == rpcsKey:
-		return fmt.Sprintf(q.lower, rounded(100*ratio.value)+" %")
+		return other + " " + fmt.Sprintf(q.higher, rounded(ratio.value))
+	case q.lower == "":
+		return "yours " + fmt.Sprintf(q.higher, rounded(1/ratio.value)) + " as " + other
 	default:
-		return fmt.Sprintf(q.lower, rounded(1/ratio.value))
+		return other + " " + fmt.Sprintf(q.lower, rounded(1/ratio.value))
 	}
+}
+
+// conditions says in parentheses if a ratio covers only the first commands, or two networks.
+func (d *Document) conditions(other, commands int) string {
+	var all []string
+	if commands > 0 {
+		all = append(all, "first "+plural(commands, "command"))
+	}
+	if slices.Contains(d.Moved, other) {
+		all = append(all, otherNetwork)
+	}
+	if all == nil {
+		return ""
+	}
+	return " (" + strings.Join(all, ", ") + ")"
 }
 
 // rounded prints a positive number with two significant digits.
@@ -156,6 +172,7 @@ func (d *Document) heartbeatRemark(yours int) string {
 	default:
 		return ""
 	}
-	return fmt.Sprintf("Its latency is about %sits heartbeat interval of %s ms, so each command probably waits for a heartbeat. "+
-		"Let Start send the new entry immediately. See slow-replication in: labrun guide other-findings", multiple, rounded(values[heartbeatKey]))
+	return fmt.Sprintf("Its latency is about %sits heartbeat interval of %s ms, so each command probably waits for a timer. "+
+		"Check that Start sends the entry, and that a reply commits and applies it, without waiting for the next tick. "+
+		"See slow-replication in: labrun guide other-findings", multiple, rounded(values[heartbeatKey]))
 }

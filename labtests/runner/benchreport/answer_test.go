@@ -39,14 +39,15 @@ func TestRatiosCompareEqualWork(t *testing.T) {
 	}{
 		"the other timed out": {
 			[]Run{pacedRun(0, 0, 2000, 1), pacedRun(0, 1, 2000, 1), pacedRun(1, 0, 99, 100)},
-			"100.00× mine (first 90 commands, one run) Your Raft (mine): Latency: 100 ms for a command; pontoon is 100 times as fast. " +
-				"Throughput with one client: 10 commands a second; pontoon is 100 times as fast. RPCs: 4 for a command; pontoon sends 50 % as many.",
+			"100.00× mine (first 90 commands, one run) Your Raft (mine): Latency: 100 ms for a command; pontoon is 100 times as fast (first 90 commands). " +
+				"Throughput with one client: 10 commands a second; pontoon is 100 times as fast (first 90 commands). " +
+				"RPCs: 4 for a command; yours sends 2.0 times as many as pontoon (first 90 commands).",
 		},
 		"both timed out":      {[]Run{pacedRun(0, 0, 1500, 1), pacedRun(1, 0, 12, 4)}, "4.00× mine (first 10 commands, one run)"},
 		"the first timed out": {[]Run{pacedRun(0, 0, 95, 3), pacedRun(1, 0, 2000, 1)}, "pontoon takes 3.0 times as long"},
 		"one repeat timed out": {
 			[]Run{pacedRun(0, 0, 2000, 1), pacedRun(0, 1, 2000, 1), pacedRun(1, 0, 2000, 1), pacedRun(1, 1, 1999, 1)},
-			"1.00× mine (first 1,000 commands, tie) Your Raft (mine): Latency: 10 ms for a command; pontoon is about as fast.",
+			"1.00× mine (first 1,000 commands, tie) Your Raft (mine): Latency: 10 ms for a command; pontoon is about as fast (",
 		},
 		"none timed out":   {[]Run{pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 2000, 2)}, "2.00× mine (one run)"},
 		"nothing finished": {[]Run{pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 0, 1)}, "mine timed out Your Raft (mine): Latency: it finished no command in time."},
@@ -73,7 +74,7 @@ func TestAnswerBlamesHeartbeatsOnlyIfTheLatencyFits(t *testing.T) {
 		slow := pacedRun(1, 0, 10, latency)
 		slow.Values[heartbeatKey] = 100
 		text := summaryOf(documentOf(pacedRun(0, 0, 2000, 1), slow))
-		if !strings.Contains(text, want) || strings.Contains(text, "labrun guide other-findings") != (want != "") {
+		if !strings.Contains(text, want) || strings.Contains(text, "commits and applies it, without waiting for the next tick. See slow-replication in: labrun guide") != (want != "") {
 			t.Errorf("%v ms: want %q in: %s", latency, want, text)
 		}
 	}
@@ -84,5 +85,15 @@ func TestAnswerEndsWithTheBuildError(t *testing.T) {
 	d.Implementations[1].Failure = "/lab/raft.go:7:2: undefined: x"
 	if text := summaryOf(d); !strings.HasSuffix(text, "Your Raft (mine) does not build: /lab/raft.go:7:2: undefined: x") {
 		t.Error(text)
+	}
+}
+
+func TestRatioAcrossTwoNetworksIsMarked(t *testing.T) {
+	d := documentOf(pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 2000, 2))
+	d.Moved = []int{0}
+	for _, want := range []string{"2.00× mine (one run, on another network)", "pontoon is 2.0 times as fast (on another network)."} {
+		if text := summaryOf(d); !strings.Contains(text, want) {
+			t.Errorf("%q is missing in: %s", want, text)
+		}
 	}
 }

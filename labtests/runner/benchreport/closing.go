@@ -77,7 +77,8 @@ func (d *Document) advantages(r Row, f Figure) (ratios []string) {
 		if why := r.Cells[0].whyNoRatio(); why != "" {
 			return []string{"no verdict, because " + shorten(d.Implementations[0].Name) + " " + why}
 		}
-		ratios = append(ratios, r.advantage(other, shorten(d.Implementations[other].Name), f))
+		isSameNetwork := slices.Contains(d.Moved, 0) == slices.Contains(d.Moved, other)
+		ratios = append(ratios, r.advantage(other, shorten(d.Implementations[other].Name), f, isSameNetwork))
 	}
 	return ratios
 }
@@ -90,7 +91,10 @@ func advantageCells(other int, f Figure) (above, below int) {
 	return other, 0
 }
 
-func (r Row) advantage(other int, name string, f Figure) string {
+// otherNetwork marks a ratio between a Raft in the user's checkout and one in the bundled lab.
+const otherNetwork = "on another network"
+
+func (r Row) advantage(other int, name string, f Figure, isSameNetwork bool) string {
 	if why := r.Cells[other].whyNoRatio(); why != "" {
 		return name + " " + why
 	}
@@ -108,6 +112,9 @@ func (r Row) advantage(other int, name string, f Figure) string {
 		remarks = append(remarks, "one run")
 	} else if q.isTie() {
 		remarks = append(remarks, "tie")
+	}
+	if !isSameNetwork {
+		remarks = append(remarks, otherNetwork)
 	}
 	if remarks == nil {
 		return factor(q.value) + "× " + name

@@ -29,6 +29,8 @@ type options struct {
 	short  bool // see Preset.Short
 	wide   bool // print the table with every ratio
 	addOwn bool // measure the Raft of the checkout lab too
+
+	hasFirstFailed bool // in the user's checkout, before it was moved to the bundled lab
 }
 
 const help = `usage: labrun bench [flags]
@@ -151,7 +153,7 @@ func (p Preset) Run(ctx context.Context, args []string) error {
 		d.Summary(os.Stdout)
 	}
 	err = errors.Join(err, o.files.Write(d))
-	if err == nil && o.from == "" && d.FailedFirst() {
+	if err == nil && o.from == "" && (d.FailedFirst() || o.hasFirstFailed) {
 		return cli.ErrFailed
 	}
 	return err

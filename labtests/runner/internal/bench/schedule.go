@@ -134,7 +134,8 @@ func (b *builder) measure(
 		run := b.process(ctx, impl, t.row, o.limit)
 		cannotStart := !done.started[t.implementation] && run.Values == nil
 		if cannotStart && ctx.Err() == nil && b.canMove(impl) {
-			if err := b.moveToBundledLab(ctx, impl, sections, "it does not run in this checkout: "+run.Failure); err != nil {
+			o.hasFirstFailed = o.hasFirstFailed || t.implementation == 0
+			if err := b.moveToBundledLab(ctx, impl, sections, "it FAILED in this checkout: "+run.Failure); err != nil {
 				return err
 			}
 			if impl.can(t.row) {
