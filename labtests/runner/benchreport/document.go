@@ -27,6 +27,8 @@ type Document struct {
 
 	CPUModel string   `json:"cpu_model,omitempty"` // see CPUModel
 	Notes    []string `json:"notes,omitempty"`     // a sentence for each implementation that is left out or unfinished
+	Yours    []int    `json:"yours,omitempty"`     // the places in Implementations of the user's own Rafts
+	Moved    []int    `json:"moved,omitempty"`     // the places of those that ran in the bundled lab, and not in the user's checkout
 }
 
 // Format is the version of documents that this program reads and writes.
@@ -87,6 +89,9 @@ func (d *Document) check() error {
 	}
 	if len(d.Implementations) == 0 {
 		return errors.New("a document without an implementation")
+	}
+	if slices.ContainsFunc(d.Yours, func(i int) bool { return i < 0 || i >= len(d.Implementations) }) {
+		return fmt.Errorf("yours is %v, but there are %d implementations", d.Yours, len(d.Implementations))
 	}
 	for _, s := range d.Sections {
 		for _, r := range s.Rows {

@@ -29,6 +29,8 @@ type options struct {
 	short  bool // see Preset.Short
 	wide   bool // print the table with every ratio
 	addOwn bool // measure the Raft of the checkout lab too
+
+	hasFirstFailed bool // in the user's checkout, before it was moved to the bundled lab
 }
 
 const help = `usage: labrun bench [flags]
@@ -151,7 +153,7 @@ func (p Preset) Run(ctx context.Context, args []string) error {
 		d.Summary(os.Stdout)
 	}
 	err = errors.Join(err, o.files.Write(d))
-	if err == nil && o.from == "" && d.FailedFirst() {
+	if err == nil && o.from == "" && (d.FailedFirst() || o.hasFirstFailed) {
 		return cli.ErrFailed
 	}
 	return err
@@ -173,6 +175,7 @@ func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 	if err != nil {
 		return nil, err
 	}
+	b.mayMove = o.short && o.lab != ""
 	impls, notes, err := b.selectImplementations(o)
 	if err != nil {
 		return nil, err
@@ -194,14 +197,24 @@ func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 		CPUs: runtime.NumCPU(), CPUModel: benchreport.CPUModel(), Quick: o.quick, Notes: notes,
 	}
 	err = b.measure(ctx, impls, rows, o, d)
+	d.Notes = append(d.Notes, b.notes...)
 	if ctx.Err() != nil {
 		d.Notes = append(d.Notes, "The measurement was interrupted, so this report is incomplete.")
 	}
-	for _, impl := range impls {
+	for i, impl := range impls {
+		if !impl.isUsers && impl.tree != b.tree {
+			d.Moved = append(d.Moved, i)
+		}
+		if impl.isUsers {
+			d.Yours = append(d.Yours, i)
+		}
 		if impl.programs[directProgram] != "" {
 			impl.About += " " + aboutDirect[impl.raft]
 		}
 		d.Implementations = append(d.Implementations, impl.Implementation)
+	}
+	if len(d.Moved) > 0 {
+		dropClaimOfOneNetwork(d)
 	}
 	return d, err
 }
