@@ -123,17 +123,21 @@ func (n *Node) Stats() Stats {
 
 // countVoters returns Stats.Voters and Stats.ReplyingVoters.
 func (r *replica) countVoters(peers []Peer) (voters, replying int) {
-	if r.err != nil {
-		return 0, 0
+	replies := func(id uint64) bool {
+		if id == r.state.ID {
+			return r.state.Role == core.Leader
+		}
+		isActive := slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == id && p.IsActive })
+		return isActive && !slices.Contains(r.identity.Untrusted, id)
 	}
-	members, _ := r.core.Members() // the next input reports a failure
-	if r.state.Role == core.Leader && slices.Contains(members.Voters, r.state.ID) {
-		replying++
-	}
-	for _, p := range peers {
-		if p.IsActive && slices.Contains(members.Voters, p.ID) && !slices.Contains(r.identity.Untrusted, p.ID) {
+	for _, m := range r.events.members {
+		if m.Learner {
+			continue
+		}
+		voters++
+		if replies(m.ID) {
 			replying++
 		}
 	}
-	return len(members.Voters), replying
+	return voters, replying
 }
