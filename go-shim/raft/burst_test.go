@@ -170,21 +170,6 @@ func TestStartNeitherWaitsNorStarvesPropose(t *testing.T) {
 	})
 }
 
-func TestWaitingCommandsContinueAtTheNextLeader(t *testing.T) {
-	runBurst(t, 3, slowDisk, shortTimeouts, func(c *burst) {
-		wait := c.propose(c.Context(), 64, 256*kib) // longer than the transfer waits for them
-		time.Sleep(50 * time.Millisecond)
-		if err := c.leader.TransferLeadership(c.Context(), c.follower()); err != nil {
-			c.Fatal(err)
-		}
-		for i, err := range wait() {
-			if count := c.fsms[c.id].count(uint64(i)); count > 1 || (err == nil && count == 0) || (err != nil && err != raft.ErrLeadershipLost) {
-				c.Errorf("command %d was applied %d times, and returned %v", i, count, err)
-			}
-		}
-	})
-}
-
 // The old leader could forward these commands, but would never apply them.
 func TestWaitingCommandsFailWhenTheLeadersDiskHangs(t *testing.T) {
 	runBurst(t, 3, 2*mib, nil, func(c *burst) {
@@ -244,67 +229,6 @@ func TestForwardedCommandsDoNotWaitForLocalOnesToBeSent(t *testing.T) {
 			c.Errorf("%d forwarded commands have waited", now-waited)
 		}
 		c.expectSuccess(wait())
-	})
-}
-
-func TestTransferLetsEarlierCommandsGoFirst(t *testing.T) {
-	runBurst(t, 3, fastDisk, func(config *raft.Config) { config.ForwardProposals = false }, func(c *burst) {
-		c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond, BytesPerSecond: 10 * mib})
-		wait := c.propose(c.Context(), 32, 256*kib)
-		synctest.Wait()
-		if err := c.leader.TransferLeadership(c.Context(), c.follower()); err != nil {
-			c.Error(err)
-		}
-		for i, err := range wait() {
-			if errors.Is(err, raft.ErrNotLeader) {
-				c.Fatalf("command %d: %v", i, err)
-			}
-		}
-	})
-}
-
-func TestShutdownFinishesWaitingCommands(t *testing.T) {
-	t.Run("for longer than an election timeout", func(t *testing.T) {
-		runBurst(t, 3, fastDisk, nil, func(c *burst) {
-			c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond, BytesPerSecond: 2 * mib})
-			wait := c.propose(c.Context(), 56, 128*kib) // 3.5 s
-			synctest.Wait()
-			if err := c.leader.Shutdown(c.Context()); err != nil {
-				c.Error(err)
-			}
-			errs := wait()
-			c.expectSuccess(slices.DeleteFunc(errs, func(err error) bool { return err == raft.ErrLeadershipLost })) // at the handover
-			for i := range 56 {
-				c.Until("the command is applied", func() bool { return c.fsms[c.follower()].count(uint64(i)) == 1 })
-			}
-		})
-	})
-	t.Run("in one write on a sole voter", func(t *testing.T) {
-		runBurst(t, 1, fastDisk, shortTimeouts, func(c *burst) {
-			c.disks[c.id].syncTime.Store(int64(50 * time.Millisecond))
-			wait := c.propose(c.Context(), 12, mib) // two in each Save
-			synctest.Wait()
-			ctx, cancel := context.WithTimeout(c.Context(), 200*time.Millisecond)
-			defer cancel()
-			if err := c.leader.Shutdown(ctx); err != nil {
-				c.Error(err)
-			}
-			c.expectSuccess(wait())
-		})
-	})
-}
-
-func TestShutdownDoesNotWaitForAllOfALongBurst(t *testing.T) {
-	runBurst(t, 3, fastDisk, shortTimeouts, func(c *burst) {
-		c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond, BytesPerSecond: 4 * mib})
-		wait := c.propose(c.Context(), 200, 64*kib) // 3 s
-		synctest.Wait()
-		began := time.Now()
-		err := c.leader.Shutdown(c.Context())
-		if took := time.Since(began); took > 5*300*time.Millisecond {
-			c.Errorf("Shutdown returns %v after %v", err, took)
-		}
-		wait()
 	})
 }
 

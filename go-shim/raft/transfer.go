@@ -16,8 +16,8 @@ import (
 //
 // If the voter is behind because its log is at its limit, the call first waits until it has caught up.
 // A voter that then cannot serve, for example because it is restoring a snapshot, passes leadership on
-// to one that can. In a burst, the commands that are waiting to enter the log first get up to an
-// election timeout for that.
+// to one that can. In a burst, the call first waits until the commands that were proposed before it
+// have entered the log.
 func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
 	committed := n.State().CommitIndex
 	isBehind := func(p Peer) bool { return p.ID == to && p.IsActive && p.MatchIndex < committed }
@@ -26,9 +26,7 @@ func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
 			return fmt.Errorf("%w: %w at server %d, which must catch up first", err, errLogFull, to)
 		}
 	}
-	limited, cancel := context.WithTimeout(ctx, n.replica.electionTimeout)
-	defer cancel()
-	if err := n.awaitWaitingCommands(limited); err != nil && ctx.Err() != nil {
+	if err := n.awaitWaitingCommands(ctx); err != nil {
 		return err
 	}
 	return n.transferTo(ctx, to)

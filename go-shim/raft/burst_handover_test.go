@@ -1,0 +1,140 @@
+//go:build go1.25
+
+package raft_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
+)
+
+func (c *burst) expectNoneRejected(errs []error) {
+	c.Helper()
+	for i, err := range errs {
+		if errors.Is(err, raft.ErrNotLeader) {
+			c.Fatalf("command %d: %v\n%s", i, err, c.Logs())
+		}
+	}
+}
+
+func TestWaitingCommandsContinueAtTheNextLeader(t *testing.T) {
+	runBurst(t, 3, slowDisk, shortTimeouts, func(c *burst) {
+		earlier := concurrently(16, func(i int) error { return waysIn["Propose"](c, 100+i) })
+		synctest.Wait()
+		transfer := concurrently(1, func(int) error { return c.leader.TransferLeadership(c.Context(), c.follower()) })
+		synctest.Wait()
+		wait := c.propose(c.Context(), 64, 256*kib) // the transfer does not wait for these
+		c.expectSuccess(transfer())
+		earlier()
+		for i, err := range wait() {
+			if count := c.fsms[c.id].count(uint64(i)); count > 1 || (err == nil && count == 0) || (err != nil && err != raft.ErrLeadershipLost) {
+				c.Errorf("command %d was applied %d times, and returned %v", i, count, err)
+			}
+		}
+	})
+}
+
+// The first attempt of these calls meets a candidate, which starts their time to look for a leader.
+func TestWaitingDoesNotCountAsLookingForALeader(t *testing.T) {
+	runBurst(t, 3, fastDisk, shortTimeouts, func(c *burst) {
+		c.Network.SetLinks(rafttest.Link{Delay: 10 * time.Millisecond, BytesPerSecond: 4 * mib})
+		id := c.follower()
+		next := c.Nodes[id]
+		transfer := concurrently(1, func(int) error { return c.leader.TransferLeadership(c.Context(), id) })
+		c.Until("the election begins", func() bool { return next.State().Role == raft.Candidate })
+		wait := concurrently(48, func(i int) error {
+			_, err := next.Propose(c.Context(), numbered(i, 256*kib))
+			return err
+		})
+		c.expectSuccess(transfer())
+		time.Sleep(time.Second) // more than three election timeouts, and a third of the burst
+		c.Network.Isolate(id, true)
+		c.Until("the leader steps down", func() bool { return next.State().Role != raft.Leader })
+		c.Network.Isolate(id, false)
+		c.expectNoneRejected(wait())
+	})
+}
+
+// Each burst takes three election timeouts, and no server forwards commands.
+func TestPlannedHandoverLetsEarlierCommandsGoFirst(t *testing.T) {
+	run := func(name string, avoiding uint64, f func(c *burst)) {
+		configure := func(config *raft.Config) {
+			shortTimeouts(config)
+			config.ForwardProposals, config.AvoidLeadership = false, config.ID == avoiding
+		}
+		t.Run(name, func(t *testing.T) {
+			runBurst(t, 3, fastDisk, configure, func(c *burst) {
+				c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond, BytesPerSecond: 16 * mib})
+				f(c)
+			})
+		})
+	}
+	run("TransferLeadership", 0, func(c *burst) {
+		wait := c.propose(c.Context(), 64, 256*kib)
+		synctest.Wait()
+		if err := c.leader.TransferLeadership(c.Context(), c.follower()); err != nil {
+			c.Error(err)
+		}
+		c.expectNoneRejected(wait())
+	})
+	run("AvoidLeadership", 3, func(c *burst) {
+		if err := c.leader.TransferLeadership(c.Context(), 3); err != nil {
+			c.Fatal(err)
+		}
+		c.leader = c.Nodes[3]
+		c.Until("server 3 leads", func() bool { return c.leader.State().Role == raft.Leader })
+		c.expectNoneRejected(c.propose(c.Context(), 64, 256*kib)())
+		c.Until("the leadership returns", func() bool { return c.leader.State().Role != raft.Leader })
+	})
+}
+
+func TestShutdownFinishesWaitingCommands(t *testing.T) {
+	t.Run("for longer than an election timeout", func(t *testing.T) {
+		runBurst(t, 3, fastDisk, nil, func(c *burst) {
+			c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond, BytesPerSecond: 2 * mib})
+			wait := c.propose(c.Context(), 56, 128*kib) // 3.5 s
+			synctest.Wait()
+			if err := c.leader.Shutdown(c.Context()); err != nil {
+				c.Error(err)
+			}
+			errs := wait()
+			c.expectSuccess(slices.DeleteFunc(errs, func(err error) bool { return err == raft.ErrLeadershipLost })) // at the handover
+			for i := range 56 {
+				c.Until("the command is applied", func() bool { return c.fsms[c.follower()].count(uint64(i)) == 1 })
+			}
+		})
+	})
+	t.Run("in one write on a sole voter", func(t *testing.T) {
+		runBurst(t, 1, fastDisk, shortTimeouts, func(c *burst) {
+			c.disks[c.id].syncTime.Store(int64(50 * time.Millisecond))
+			wait := c.propose(c.Context(), 12, mib) // two in each Save
+			synctest.Wait()
+			ctx, cancel := context.WithTimeout(c.Context(), 200*time.Millisecond)
+			defer cancel()
+			if err := c.leader.Shutdown(ctx); err != nil {
+				c.Error(err)
+			}
+			c.expectSuccess(wait())
+		})
+	})
+}
+
+func TestShutdownDoesNotWaitForAllOfALongBurst(t *testing.T) {
+	runBurst(t, 3, fastDisk, shortTimeouts, func(c *burst) {
+		c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond, BytesPerSecond: 4 * mib})
+		wait := c.propose(c.Context(), 200, 64*kib) // 3 s
+		synctest.Wait()
+		began := time.Now()
+		err := c.leader.Shutdown(c.Context())
+		if took := time.Since(began); took > 5*300*time.Millisecond {
+			c.Errorf("Shutdown returns %v after %v", err, took)
+		}
+		wait()
+	})
+}
