@@ -125,7 +125,7 @@ func (n *Node) Stats() Stats {
 func (r *replica) countVoters(peers []Peer) (voters, replying int) {
 	replies := func(id uint64) bool {
 		if id == r.state.ID {
-			return r.state.Role == core.Leader
+			return r.state.Role == core.Leader && r.err == nil
 		}
 		isActive := slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == id && p.IsActive })
 		return isActive && !slices.Contains(r.identity.Untrusted, id)

@@ -85,5 +85,7 @@ func TestStatsCountTheVotersThatReply(t *testing.T) {
 		c.Network.Isolate(learner, false)
 		time.Sleep(3 * time.Second)
 		expect(leader, 2, 2)
+		c.must(leader.Close())
+		expect(leader, 2, 0)
 	})
 }
