@@ -146,20 +146,22 @@ func TestVoterWhoseLinkKeepsFailingGetsFewOffers(t *testing.T) {
 }
 
 // expectFewOffers turns a fault on and off 30 times. Each offer to a server with that fault ends in a failover.
-func (c *bulk) expectFewOffers(most int, setFault func(isOn bool)) {
+func (c *bulk) expectFewOffers(most int, interval time.Duration, setFault func(isOn bool)) {
 	c.Helper()
 	for i := range 60 {
 		setFault(i%2 == 0)
-		time.Sleep(5 * time.Second)
+		time.Sleep(interval)
 	}
 	if offers := strings.Count(c.Logs(), "this leader avoids leadership"); offers < 2 || offers > most {
 		c.Errorf("there were %d offers, want 2 to %d\n%s", offers, most, c.Logs())
 	}
 }
 
+// A restart excuses an offer that the crash has interrupted, so the voter must run until its offers have ended. The
+// first comes up to 2 s after its start, and the others drift by up to 2 s each, the interval of the health checks.
 func TestVoterThatKeepsCrashingGetsFewOffers(t *testing.T) {
 	runAvoiding(t, 3, 2, func(c *bulk) {
-		c.expectFewOffers(2*3, func(isDown bool) { // three from each of the others
+		c.expectFewOffers(2*3, 10*time.Second, func(isDown bool) { // three from each of the others
 			if isDown {
 				c.Crash(1)
 			} else {
@@ -183,7 +185,7 @@ func TestLeadershipReturnsAfterEachOrderlyRestart(t *testing.T) {
 
 func TestVoterThatKeepsReturningTheLeadershipGetsFewOffers(t *testing.T) {
 	runAvoiding(t, 3, 2, func(c *bulk) {
-		c.expectFewOffers(1+3, func(bool) { // one of the first election, and three from server 2
+		c.expectFewOffers(1+3, 5*time.Second, func(bool) { // one of the first election, and three from server 2
 			if c.Nodes[1].State().Role == raft.Leader {
 				c.must(c.Nodes[1].TransferLeadership(c.Context(), 2))
 			}
@@ -193,7 +195,7 @@ func TestVoterThatKeepsReturningTheLeadershipGetsFewOffers(t *testing.T) {
 
 func TestSiteWhoseLinkKeepsFailingGetsFewOffers(t *testing.T) {
 	runAvoiding(t, 5, 3, func(c *bulk) {
-		c.expectFewOffers(3*2*3, func(isDown bool) { // three from each remote voter to each one at home
+		c.expectFewOffers(3*2*3, 5*time.Second, func(isDown bool) { // three from each remote voter to each one at home
 			c.Network.Filter(func(from, to uint64, _ []byte) bool { return !isDown || (from < 3) == (to < 3) })
 		})
 	})
