@@ -34,7 +34,8 @@ func (f *sorter) borrow(harness, candidates []string) {
 	}
 	// Pontoon's printer stays if it fits better, or as well while the checkout's may depend on the replaced Make.
 	ownErrors, theirErrors := f.countBroken(harness, candidates), theirs.countBroken(harness, candidates)
-	if theirErrors < ownErrors || (theirErrors == ownErrors && (ownErrors > 0 || !needsSetUp(lenders))) {
+	prefersTheirs := !needsSetUp(lenders) || len(f.complaints(harness, candidates, anyError)) > 0
+	if theirErrors < ownErrors || (theirErrors == ownErrors && prefersTheirs) {
 		*f.Files = *theirs.Files
 	}
 }

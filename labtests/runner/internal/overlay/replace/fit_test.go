@@ -2,6 +2,7 @@ package replace
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -112,5 +113,16 @@ func TestCheckoutsOwnPrinterComesFirst(t *testing.T) {
 		if why := f.misfit([]string{"lab_test.go"}, anyError); why != "" || slices.Contains(f.Added, "pontoon_mine.go") != c.isBorrowed {
 			t.Errorf("%s with %s: added %v; %s", c.call, c.own, f.Added, why)
 		}
+	}
+}
+
+func TestTestThatIsLeftOutDoesNotChooseThePrinter(t *testing.T) {
+	tree := smallLab(t, `Make(nil, 0, nil); DPrintf("x")`, "", "var out *Raft; func DPrintf(format string, a ...any) { _ = *out }")
+	const whiteBox = "package raft\nimport \"testing\"\nfunc TestMine(t *testing.T) { _ = Raft{}.currentTerm }\n"
+	if err := os.WriteFile(filepath.Join(tree.Raft, "my_test.go"), []byte(whiteBox), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if added := plan(t, tree).Tested.Added; slices.Contains(added, "pontoon_mine.go") {
+		t.Errorf("the printer that depends on the replaced Make was borrowed: %v", added)
 	}
 }
