@@ -7,8 +7,10 @@ use super::{PontoonApply, PontoonMessage, PontoonStored};
 /// The callbacks of pontoon_drain. Their pointer arguments are valid only during the callback. A
 /// callback must return normally: no longjmp and no C++ exception may leave it.
 ///
-/// In another language, catch every exception inside the callback. A binding may swallow it and
-/// return 0, as Python's cffi does. From `persist` that means durable, so writes are lost.
+/// The binding of another language may swallow an exception and return 0, as Python's cffi does.
+/// From `persist` that means durable, so writes are lost. Make the binding itself return 1 (in cffi,
+/// with error=1), because a signal can raise an exception before your handler is active. If `apply`
+/// fails, call pontoon_kill and restart from the stored state, because no entry is returned twice.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonCallbacks {

@@ -11,7 +11,7 @@ use crate::raw;
 use crate::stored::read_snapshot;
 
 /// Advances the node's clock. Call it when PontoonStep.deadline_ms is reached. An earlier call is
-/// harmless.
+/// harmless. A late call may postpone an election, and then only sets a new deadline.
 ///
 /// Errors: the common errors (see the top of this file), STRUCT_SIZE.
 #[unsafe(no_mangle)]
