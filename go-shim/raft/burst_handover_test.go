@@ -123,6 +123,17 @@ func TestShutdownFinishesWaitingCommands(t *testing.T) {
 			c.expectSuccess(wait())
 		})
 	})
+	t.Run("on a sole voter whose two writes outlast an election timeout", func(t *testing.T) {
+		runBurst(t, 1, fastDisk, shortTimeouts, func(c *burst) {
+			c.disks[c.id].syncTime.Store(int64(200 * time.Millisecond))
+			wait := c.propose(c.Context(), 12, mib)
+			synctest.Wait()
+			if err := c.leader.Shutdown(c.Context()); err != nil {
+				c.Error(err)
+			}
+			c.expectSuccess(wait())
+		})
+	})
 }
 
 func TestShutdownDoesNotWaitForAllOfALongBurst(t *testing.T) {
