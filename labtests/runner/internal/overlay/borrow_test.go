@@ -122,6 +122,15 @@ func TestKeptPackagesBorrowFromThoseBelow(t *testing.T) {
 	}
 }
 
+func TestKeptPackageGetsNoPrinterThatNeedsTheReplacedMake(t *testing.T) {
+	t.Parallel()
+	tree := testlab.Service(t, 2023, `var p *raft.Persister; raft.DPrintf("%v", p)`)
+	testlab.Put(t, filepath.Join(tree.Raft, "util.go"), "package raft\n\nvar out *int\n\nfunc DPrintf(format string, a ...any) { *out++ }\n")
+	if added := planWith(t, tree, Options{Keep: []string{"kvraft"}}).plan.RaftFiles.Added; len(added) != 0 {
+		t.Errorf("added are %v", added)
+	}
+}
+
 // What a student's groups call of a configuration comes along, with what that needs.
 func TestKeptGroupsHaveTheMethodsOfAConfiguration(t *testing.T) {
 	skipIfShort(t)

@@ -34,8 +34,7 @@ func (f *sorter) borrow(harness, candidates []string) {
 	}
 	// Pontoon's printer stays if it fits better, or as well while the checkout's may depend on the replaced Make.
 	ownErrors, theirErrors := f.countBroken(harness, candidates), theirs.countBroken(harness, candidates)
-	prefersTheirs := !needsSetUp(lenders) || len(f.complaints(harness, candidates, anyError)) > 0
-	if theirErrors < ownErrors || (theirErrors == ownErrors && prefersTheirs) {
+	if theirErrors < ownErrors || (theirErrors == ownErrors && !needsSetUp(lenders)) {
 		*f.Files = *theirs.Files
 	}
 }
