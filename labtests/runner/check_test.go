@@ -93,11 +93,13 @@ func TestCheckPassesPontoon(t *testing.T) {
 	}
 }
 
+// The scenarios can pass on an additional argument of the harness, but they need the Raft that Make returns.
 func TestCheckRejectsAnotherMake(t *testing.T) {
 	t.Parallel()
 	l := textbookLab(t, 2023, "", "")
-	l.editRaft("api.go", "applyCh chan ApplyMsg) *Raft", "applyCh chan ApplyMsg, more int) *Raft")
-	l.editRaft("config.go", "persister, applyCh)", "persister, applyCh, 0)")
+	l.editRaft("api.go", "applyCh chan ApplyMsg) *Raft", "applyCh chan ApplyMsg) { made = create(peers, me, persister, applyCh) }\n\n"+
+		"var made *Raft\n\nfunc create(peers []*labrpc.ClientEnd, me int, persister *Persister, applyCh chan ApplyMsg) *Raft")
+	l.editRaft("config.go", "rf := Make(ends, i, persister, applyCh)", "Make(ends, i, persister, applyCh)\nrf := made")
 	code, out, words := l.check()
 	if code != cli.ExitUsage || out != "" || !strings.Contains(words, "\nlabrun: cannot run the scenarios: Make must take the lab's peers") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
