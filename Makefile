@@ -139,7 +139,7 @@ soak: build ## alternate new simulator seeds and lab suites for HOURS=8 (or 0.5)
 fuzz: tools ## fuzz the C ABI and every decoder, by coverage: about a minute, or EXECS=n per target; ASAN=1 with AddressSanitizer
 	@CARGO="$(CARGO)" EXECS="$(EXECS)" ASAN="$(ASAN)" rust/fuzz/fuzz.sh
 
-sanitize: tools ## ThreadSanitizer over the C programs with threads, and AddressSanitizer over the fuzzer's corpus
+sanitize: tools ## ThreadSanitizer over the C programs with threads, and AddressSanitizer over all of them and the fuzzer's corpus
 	@CARGO="$(CARGO)" EXECS="$(EXECS)" rust/fuzz/sanitize.sh
 
 mutants: tools labrun test-mutants-go ## enable each deliberate bug in turn and report which tests detect it, and how soon (paper, simulator, lab); REPEATS=n seed ranges and lab passes

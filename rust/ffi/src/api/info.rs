@@ -96,6 +96,7 @@ pub unsafe extern "C" fn pontoon_describe(data: *const u8, len: usize, info: *mu
         let data = unsafe { raw::slice(data, len, "data")? };
         out.write(match codec::decode_message(data) {
             Ok(envelope) => describe(&envelope),
+            Err(failure @ Failure::TooLarge { .. }) => return Err(failure), // without reading the bytes
             Err(failure) => describe_identity(data).ok_or(failure)?,
         });
         Ok(())
