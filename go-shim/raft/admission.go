@@ -112,6 +112,9 @@ func (r *replica) mustWait(a arrival) bool {
 	if !r.isService || r.state.Role != core.Leader || a.commands == 0 {
 		return false
 	}
+	if r.timer.elapsed < r.proposals.transferEndsAt {
+		return false // the core rejects the commands, so that the target can catch up
+	}
 	return !r.proposals.gate.Passes(a.lane, a.bytes, r.logAhead())
 }
 
@@ -179,14 +182,26 @@ func (p *proposals) logAfter(sentTo uint64) gate.Backlog {
 	}
 }
 
-// awaitWaitingCommands waits until the commands that are at the gate now have entered the log, or given up. It
-// precedes a planned end of the leadership, which would otherwise overtake commands that were proposed before it.
+// awaitWaitingCommands waits until the commands that are at the gate now have had their turn, or given up.
 func (n *Node) awaitWaitingCommands(ctx context.Context) error {
-	g := &n.replica.proposals.gate
 	n.mu.Lock()
-	g.Mark()
+	n.replica.proposals.gate.Mark()
 	n.mu.Unlock()
-	return n.await(ctx, func(*replica) (bool, error) { return !g.HasMarked(), nil })
+	return n.awaitMarked(ctx)
+}
+
+// emptyGate lets all commands that wait into the log now. It precedes a requested end of the leadership, which
+// would otherwise reject commands that were proposed before it.
+func (n *Node) emptyGate(ctx context.Context) error {
+	n.mu.Lock()
+	n.replica.proposals.gate.Mark()
+	n.replica.proposals.gate.CallAll()
+	n.mu.Unlock()
+	return n.awaitMarked(ctx)
+}
+
+func (n *Node) awaitMarked(ctx context.Context) error {
+	return n.await(ctx, func(r *replica) (bool, error) { return !r.proposals.gate.HasMarked(), nil })
 }
 
 // sentToMajority returns the last index that a leader has sent to enough voters for a commit. It reorders peers.

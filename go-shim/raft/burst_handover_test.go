@@ -25,13 +25,11 @@ func (c *burst) expectNoneRejected(errs []error) {
 
 func TestWaitingCommandsContinueAtTheNextLeader(t *testing.T) {
 	runBurst(t, 3, slowDisk, shortTimeouts, func(c *burst) {
-		earlier := concurrently(16, func(i int) error { return waysIn["Propose"](c, 100+i) })
-		synctest.Wait()
-		transfer := concurrently(1, func(int) error { return c.leader.TransferLeadership(c.Context(), c.follower()) })
-		synctest.Wait()
-		wait := c.propose(c.Context(), 64, 256*kib) // the transfer does not wait for these
-		c.expectSuccess(transfer())
-		earlier()
+		wait := c.propose(c.Context(), 64, 256*kib)
+		time.Sleep(50 * time.Millisecond)
+		c.Network.Isolate(c.id, true)
+		c.Leader(c.id)
+		c.Network.Isolate(c.id, false)
 		for i, err := range wait() {
 			if count := c.fsms[c.id].count(uint64(i)); count > 1 || (err == nil && count == 0) || (err != nil && err != raft.ErrLeadershipLost) {
 				c.Errorf("command %d was applied %d times, and returned %v", i, count, err)
@@ -78,10 +76,14 @@ func TestPlannedHandoverLetsEarlierCommandsGoFirst(t *testing.T) {
 	run("TransferLeadership", 0, func(c *burst) {
 		wait := c.propose(c.Context(), 64, 256*kib)
 		synctest.Wait()
-		if err := c.leader.TransferLeadership(c.Context(), c.follower()); err != nil {
-			c.Error(err)
+		began := time.Now()
+		if err := c.leader.TransferLeadership(c.Context(), 99); !errors.Is(err, raft.ErrMembers) || time.Since(began) > 0 {
+			c.Errorf("a transfer to a non-member returns %v after %v", err, time.Since(began))
 		}
-		c.expectNoneRejected(wait())
+		if err := c.leader.TransferLeadership(c.Context(), c.follower()); !errors.Is(err, raft.ErrNotTransferred) {
+			c.Errorf("a transfer behind the whole burst returns %v", err)
+		}
+		c.expectSuccess(wait())
 	})
 	run("AvoidLeadership", 3, func(c *burst) {
 		if err := c.leader.TransferLeadership(c.Context(), 3); err != nil {
@@ -91,6 +93,30 @@ func TestPlannedHandoverLetsEarlierCommandsGoFirst(t *testing.T) {
 		c.Until("server 3 leads", func() bool { return c.leader.State().Role == raft.Leader })
 		c.expectNoneRejected(c.propose(c.Context(), 64, 256*kib)())
 		c.Until("the leadership returns", func() bool { return c.leader.State().Role != raft.Leader })
+	})
+}
+
+// Each attempt rejects new commands, so the target has less to catch up at the next one.
+func TestRepeatedTransferSucceedsUnderSteadyLoad(t *testing.T) {
+	runBurst(t, 3, fastDisk, shortTimeouts, func(c *burst) {
+		c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond, BytesPerSecond: 16 * mib})
+		ctx, stop := context.WithCancel(c.Context())
+		wait := concurrently(48, func(i int) error {
+			for ctx.Err() == nil {
+				_, _ = c.leader.Propose(ctx, numbered(i, 256*kib))
+			}
+			return nil
+		})
+		defer wait()
+		defer stop()
+		synctest.Wait()
+		for range 6 {
+			_ = c.leader.TransferLeadership(c.Context(), c.follower())
+			if c.leader.State().Role != raft.Leader {
+				return
+			}
+		}
+		c.Error("six transfers have not moved the leadership")
 	})
 }
 
@@ -133,6 +159,20 @@ func TestShutdownFinishesWaitingCommands(t *testing.T) {
 			}
 			c.expectSuccess(wait())
 		})
+	})
+}
+
+func TestSoleVotersShutdownGivesASlowFSMOneTimeout(t *testing.T) {
+	runBurst(t, 1, fastDisk, shortTimeouts, func(c *burst) {
+		c.fsms[c.id].applyTime.Store(int64(50 * time.Millisecond))
+		wait := c.propose(c.Context(), 24, mib)
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(c.Context(), 450*time.Millisecond)
+		defer cancel()
+		if err := c.leader.Shutdown(ctx); err != nil {
+			c.Error(err)
+		}
+		wait()
 	})
 }
 

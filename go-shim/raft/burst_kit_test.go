@@ -36,9 +36,12 @@ func (d *ratedDisk) Save(change *raft.Change) error {
 type numbers struct {
 	mu      sync.Mutex
 	applied map[uint64]int
+
+	applyTime atomic.Int64
 }
 
 func (n *numbers) Apply(entry raft.Entry) any {
+	time.Sleep(time.Duration(n.applyTime.Load()))
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if len(entry.Command) >= 8 {

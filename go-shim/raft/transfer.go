@@ -16,8 +16,8 @@ import (
 //
 // If the voter is behind because its log is at its limit, the call first waits until it has caught up.
 // A voter that then cannot serve, for example because it is restoring a snapshot, passes leadership on
-// to one that can. In a burst, the call first waits until the commands that were proposed before it
-// have entered the log.
+// to one that can. In a burst, all commands that are waiting enter the log before the transfer begins, so
+// the voter may need several calls to catch up.
 func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
 	committed := n.State().CommitIndex
 	isBehind := func(p Peer) bool { return p.ID == to && p.IsActive && p.MatchIndex < committed }
@@ -26,15 +26,17 @@ func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
 			return fmt.Errorf("%w: %w at server %d, which must catch up first", err, errLogFull, to)
 		}
 	}
-	if err := n.awaitWaitingCommands(ctx); err != nil {
-		return err
-	}
 	return n.transferTo(ctx, to)
 }
 
 func (n *Node) transferTo(ctx context.Context, to uint64) error {
 	if err := n.awaitTarget(ctx, to); err != nil {
 		return err
+	}
+	if n.isOtherVoter(to) {
+		if err := n.emptyGate(ctx); err != nil {
+			return err
+		}
 	}
 	var term uint64
 	err := n.locked(func(r *replica) error {
@@ -55,6 +57,13 @@ func (n *Node) transferTo(ctx context.Context, to uint64) error {
 	return err
 }
 
+func (n *Node) isOtherVoter(id uint64) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	member, isMember := n.replica.member(id)
+	return isMember && !member.Learner && id != n.replica.state.ID
+}
+
 func (r *replica) startTransfer(to uint64) error {
 	if to == r.state.ID && r.state.Role == core.Leader { // the core would cancel another caller's transfer
 		return fmt.Errorf("%w: server %d is already the leader", ErrMembers, to)
@@ -62,6 +71,7 @@ func (r *replica) startTransfer(to uint64) error {
 	step, err := r.core.Transfer(r.now(), to)
 	switch {
 	case err == nil:
+		r.proposals.transferEndsAt = r.timer.elapsed + r.electionTimeout
 		r.advanceNow(step, nil)
 	case err == core.ErrNotLeader:
 		return r.notLeader()
