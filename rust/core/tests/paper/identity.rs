@@ -158,6 +158,29 @@ fn the_identity_uses_no_index_and_survives_compaction() {
     );
 }
 
+/// A host may then store the batch in parts, without making the first part longer than one command.
+#[test]
+fn the_identity_wraps_the_first_command_of_a_batch_or_follows_the_last() {
+    let long = || vec![0; (1 << 20) + 1];
+    for (commands, carrier) in [([vec![1], long(), vec![2]], 0), ([long(), vec![1], vec![2]], 3)] {
+        let (mut trio, [leader, ..]) = Trio::new(0);
+        trio.snapshot(leader);
+        let (before, now_ms) = (trio.identity(leader), trio.now_ms + 50);
+        for command in commands {
+            trio.raft(leader).propose(now_ms, command.into()).unwrap();
+        }
+        trio.now_ms = now_ms;
+        trio.work(leader);
+        let is_carrier = |entry: &Entry| matches!(entry.payload, Payload::Change(_));
+        assert_eq!(trio.disks[leader].0.entries.iter().position(is_carrier), Some(carrier));
+        trio.start(&[leader]);
+        assert_eq!(
+            (trio.identity(leader), trio.raft(leader).status().last_index),
+            (before, 5)
+        );
+    }
+}
+
 /// The file is the first format of a stored identity. It wraps a command.
 #[test]
 fn a_stored_identity_stays_readable() {

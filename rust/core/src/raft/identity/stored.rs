@@ -1,10 +1,10 @@
 //! Keeps the identity in the stored log, so that every storage can hold it.
 //!
 //! When the identity changes, or its stored copy is truncated or compacted, the next batch
-//! writes a *carrier*: an entry that looks like a membership change to storage. It wraps one
-//! of the batch's new entries. If the batch has none, it follows the end of the log, and the
-//! next entry replaces it. No stored entry is ever rewritten, and the log in memory and on
-//! the wire never has a carrier.
+//! writes a *carrier*: an entry that looks like a membership change to storage. It wraps the
+//! batch's first command or no-op. If there is none, or that command is long, it follows the end
+//! of the log, and the next entry replaces it. No stored entry is ever rewritten, and the log in
+//! memory and on the wire never has a carrier.
 //!
 //! A carrier's context is [`MAGIC`], the server ID, the credentials, one byte for what is
 //! wrapped, and the wrapped command.
@@ -65,7 +65,9 @@ pub(super) fn embed(persist: &mut Persist, stamp: &Stamp, (last_index, last_term
         entry.payload = match &entry.payload {
             Payload::Noop => carrier(stamp, NOOP, &[]),
             Payload::Command(command) if command.len() <= WRAPPED_BYTES_MAX => carrier(stamp, COMMAND, command),
-            _ => continue,
+            // A host that stores the batch in parts would need all commands up to the carrier in the first.
+            Payload::Command(_) => break,
+            Payload::Change(_) => continue,
         };
         return index;
     }
