@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/gate"
@@ -19,15 +18,14 @@ import (
 const (
 	// requestBytes is the default of Config.MaxAppendBytes.
 	requestBytes = 1 << 20
-	// saveBytesMax is the most that the gate lets into one Save, with the default election timeout or a longer one.
-	saveBytesMax = 16 << 20
+	// batchBytesMax is the most that the gate lets into one batch. That bounds the wait of a later command.
+	batchBytesMax = 16 << 20
 )
 
-// gateLimits keeps one full request ready for the followers, and a Save in proportion to the election timeout.
-func gateLimits(maxAppendBytes int, electionTimeout time.Duration) gate.Limits {
+// gateLimits keeps one full request ready for the followers, and one batch for the disk.
+func gateLimits(maxAppendBytes int) gate.Limits {
 	unsent := uint64(max(cmp.Or(maxAppendBytes, requestBytes), spanBytes))
-	unsaved := saveBytesMax * milliseconds(min(electionTimeout, defaultElectionTimeout)) / milliseconds(defaultElectionTimeout)
-	return gate.Limits{Unsent: unsent, Unsaved: max(unsaved, unsent)}
+	return gate.Limits{Unsent: unsent, Unsaved: max(batchBytesMax, unsent)}
 }
 
 // arrival describes commands that enter the log together.
@@ -43,7 +41,7 @@ func localArrival(commands, commandBytes int) arrival {
 }
 
 // accept returns the reason to reject a new command, or nil. Its call has earlierBytes that the backlog does
-// not count yet. A command that is accepted is not rejected later for the backlog, or for a Shutdown.
+// not count yet. A command that is accepted is not rejected later for the backlog.
 func (r *replica) accept(earlierBytes uint64) error {
 	switch p := &r.proposals; {
 	case r.err != nil:
@@ -79,6 +77,9 @@ func (r *replica) admit() error {
 	if r.err != nil || r.state.Role != core.Leader {
 		return r.err
 	}
+	if r.proposals.isClosed {
+		return r.notLeader()
+	}
 	err := r.logError()
 	if err == nil && r.isPaced() {
 		err = errPaced
@@ -102,7 +103,7 @@ func (n *Node) inTurn(ctx context.Context, a arrival, enter func() error) error 
 		return r.err
 	case ctx.Err() != nil:
 		return fmt.Errorf("%w: %w: earlier commands are still waiting for the disk or the followers", ctx.Err(), ErrOverloaded)
-	case r.state.Role != core.Leader && r.savingFor() >= r.electionTimeoutMin:
+	case r.state.Role != core.Leader && r.isDiskHung():
 		return fmt.Errorf("%w: %w", r.notLeader(), ErrDiskHangs)
 	}
 	return enter()

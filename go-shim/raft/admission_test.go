@@ -2,27 +2,20 @@ package raft
 
 import (
 	"testing"
-	"time"
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/gate"
 )
 
-func TestGateLimitsFollowTheConfiguration(t *testing.T) {
-	for _, test := range []struct {
-		maxAppendBytes int
-		timeout        time.Duration
-		want           gate.Limits
-	}{
-		{0, 2 * time.Second, gate.Limits{Unsent: 1 << 20, Unsaved: 16 << 20}},
-		{0, time.Hour, gate.Limits{Unsent: 1 << 20, Unsaved: 16 << 20}},
-		{0, time.Second / 2, gate.Limits{Unsent: 1 << 20, Unsaved: 4 << 20}},
-		{0, 20 * time.Millisecond, gate.Limits{Unsent: 1 << 20, Unsaved: 1 << 20}},
-		{1, 2 * time.Second, gate.Limits{Unsent: 64 << 10, Unsaved: 16 << 20}},
-		{32 << 20, 2 * time.Second, gate.Limits{Unsent: 32 << 20, Unsaved: 32 << 20}},
+func TestGateLimits(t *testing.T) {
+	const mib = 1 << 20
+	for maxAppendBytes, want := range map[int]gate.Limits{
+		0:        {Unsent: mib, Unsaved: 16 * mib},
+		1:        {Unsent: spanBytes, Unsaved: 16 * mib},
+		32 * mib: {Unsent: 32 * mib, Unsaved: 32 * mib},
 	} {
-		if got := gateLimits(test.maxAppendBytes, test.timeout); got != test.want {
-			t.Errorf("%+v: got %+v", test, got)
+		if got := gateLimits(maxAppendBytes); got != want {
+			t.Errorf("MaxAppendBytes %d: got %+v, want %+v", maxAppendBytes, got, want)
 		}
 	}
 }

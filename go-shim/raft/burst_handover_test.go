@@ -5,7 +5,6 @@ package raft_test
 import (
 	"context"
 	"errors"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -129,17 +128,27 @@ func TestShutdownFinishesWaitingCommands(t *testing.T) {
 			if err := c.leader.Shutdown(c.Context()); err != nil {
 				c.Error(err)
 			}
-			errs := wait()
-			c.expectSuccess(slices.DeleteFunc(errs, func(err error) bool { return err == raft.ErrLeadershipLost })) // at the handover
+			c.expectSuccess(wait())
 			for i := range 56 {
 				c.Until("the command is applied", func() bool { return c.fsms[c.follower()].count(uint64(i)) == 1 })
 			}
 		})
 	})
+	t.Run("on a leader whose disk is slower than the others", func(t *testing.T) {
+		runBurst(t, 3, fastDisk, shortTimeouts, func(c *burst) {
+			c.disks[c.id].bytesPerSecond.Store(slowDisk)
+			wait := c.propose(c.Context(), 80, 256*kib)
+			synctest.Wait()
+			if err := c.leader.Shutdown(c.Context()); err != nil {
+				c.Error(err)
+			}
+			c.expectSuccess(wait())
+		})
+	})
 	t.Run("in one write on a sole voter", func(t *testing.T) {
 		runBurst(t, 1, fastDisk, shortTimeouts, func(c *burst) {
 			c.disks[c.id].syncTime.Store(int64(50 * time.Millisecond))
-			wait := c.propose(c.Context(), 12, mib) // two in each Save
+			wait := c.propose(c.Context(), 12, mib)
 			synctest.Wait()
 			ctx, cancel := context.WithTimeout(c.Context(), 200*time.Millisecond)
 			defer cancel()
@@ -183,9 +192,17 @@ func TestShutdownDoesNotWaitForAllOfALongBurst(t *testing.T) {
 		synctest.Wait()
 		began := time.Now()
 		err := c.leader.Shutdown(c.Context())
-		if took := time.Since(began); took > 5*300*time.Millisecond {
+		if took := time.Since(began); err != nil || took > 5*300*time.Millisecond {
 			c.Errorf("Shutdown returns %v after %v", err, took)
 		}
-		wait()
+		errs := wait()
+		c.expectSuccess([]error{proposeWithin(c.Leader(c.id), time.Minute)})
+		for i, err := range errs {
+			isRejected := errors.Is(err, raft.ErrNotLeader)
+			count := c.fsms[c.Leader(c.id).State().ID].count(uint64(i))
+			if isKnown := (err == nil && count == 1) || (isRejected && count == 0); !isKnown {
+				c.Errorf("command %d was applied %d times, and returned %v", i, count, err)
+			}
+		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -82,11 +83,17 @@ func runBurst(t *testing.T, servers int, diskRate int64, configure func(*raft.Co
 		c := &burst{Cluster: nodes, disks: map[uint64]*ratedDisk{}, fsms: map[uint64]*numbers{}}
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			id := config.ID
+			_, isRestart := c.disks[id]
 			c.disks[id], c.fsms[id] = &ratedDisk{Storage: c.Stores[id]}, &numbers{applied: map[uint64]int{}}
 			c.disks[id].bytesPerSecond.Store(diskRate)
 			c.disks[id].syncTime.Store(int64(5 * time.Millisecond))
 			if config.ForwardProposals = true; configure != nil {
 				configure(&config)
+			}
+			if config.Voters == nil && !isRestart {
+				if err := raft.Bootstrap(c.Stores[id], membersOf(c.Voters)...); err != nil {
+					return nil, err
+				}
 			}
 			return raft.New(config, c.fsms[id], c.disks[id], c.Network.Endpoint(id))
 		}
@@ -98,6 +105,26 @@ func runBurst(t *testing.T, servers int, diskRate int64, configure func(*raft.Co
 		c.id = c.leader.State().ID
 		f(c)
 	})
+}
+
+// changeable makes runBurst bootstrap the servers, so that the members can change.
+func changeable(config *raft.Config) { config.Voters = nil }
+
+func membersOf(ids []uint64) (members []raft.Member) {
+	for _, id := range ids {
+		members = append(members, raft.Member{ID: id})
+	}
+	return members
+}
+
+// keepsLeader runs f, and fails the test if the leader loses its term meanwhile.
+func (c *burst) keepsLeader(f func()) {
+	c.Helper()
+	term := c.leader.State().Term
+	f()
+	if s := c.leader.State(); s.Term != term || s.Role != raft.Leader {
+		c.Errorf("the leader of term %d has the state %+v\n%s", term, s, c.Logs())
+	}
 }
 
 func (c *burst) follower() uint64 { return c.id%uint64(len(c.Voters)) + 1 }
@@ -126,5 +153,46 @@ func (c *burst) expectSuccess(errs []error) {
 		if err != nil {
 			c.Fatalf("call %d of %d: %v\n%s", i, len(errs), err, c.Logs())
 		}
+	}
+}
+
+func repeated(count, size int) []int { return slices.Repeat([]int{size}, count) }
+
+// snapshot makes the leader's next batch replace all applied entries.
+func (c *burst) snapshot() {
+	c.Helper()
+	if err := c.leader.Snapshot(c.leader.State().AppliedIndex, []byte("state")); err != nil {
+		c.Fatal(err)
+	}
+}
+
+// compactLog leaves the leader's stored log with nothing but its identity.
+func (c *burst) compactLog() {
+	c.Helper()
+	c.expectSuccess(c.propose(c.Context(), 1, 8)())
+	c.snapshot()
+	time.Sleep(100 * time.Millisecond)
+}
+
+// startBehindASave starts commands of these sizes, numbered from 0, while the leader is in an idle Save. They
+// therefore form one batch, together with whatever the caller adds before that Save ends.
+func (c *burst) startBehindASave(sizes ...int) {
+	c.Helper()
+	began := time.Now()
+	for c.leader.Stats().Saving == 0 {
+		time.Sleep(time.Millisecond)
+		if time.Since(began) > time.Minute {
+			c.Fatal("the leader saves nothing")
+		}
+	}
+	for i, size := range sizes {
+		c.start(i, size)
+	}
+}
+
+func (c *burst) start(number, size int) {
+	c.Helper()
+	if _, _, err := c.leader.Start(numbered(number, size)); err != nil {
+		c.Fatal(err)
 	}
 }

@@ -43,7 +43,7 @@ var waysIn = map[string]func(c *burst, i int) error{
 	},
 }
 
-// shortTimeouts scales a burst down. A Save then has up to 2.4 MiB, which is within the manual's limit at slowDisk.
+// shortTimeouts scales a burst down. It makes slowDisk as slow as 3 MiB/s is with the default timeouts.
 func shortTimeouts(config *raft.Config) {
 	config.ElectionTimeoutMin, config.ElectionTimeoutMax = 150*time.Millisecond, 300*time.Millisecond
 	config.HeartbeatInterval = 15 * time.Millisecond

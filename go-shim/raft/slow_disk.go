@@ -36,7 +36,7 @@ type slowDisk struct {
 type diskComparison struct {
 	saves        int
 	shortestSave time.Duration
-	index        uint64                   // the log's end at the start
+	index        uint64                   // the end of the leader's durable log at the start
 	roundTrips   map[uint64]time.Duration // the longest for each server
 }
 
@@ -88,7 +88,7 @@ func (r *replica) noteSave(took time.Duration, hasEntries bool) {
 func (r *replica) compareDisks(took time.Duration) {
 	d, c := &r.slowDisk, &r.slowDisk.comparison
 	if !d.isComparing.Swap(true) {
-		*c = diskComparison{shortestSave: took, index: r.state.LastIndex, roundTrips: map[uint64]time.Duration{}}
+		*c = diskComparison{shortestSave: took, index: r.writer.savedTo, roundTrips: map[uint64]time.Duration{}}
 	}
 	c.saves++
 	c.shortestSave = min(c.shortestSave, took)
@@ -106,11 +106,12 @@ func (r *replica) compareDisks(took time.Duration) {
 	}
 }
 
-// fasterVoters returns the voters that have saved entries during the comparison, always much sooner than the leader.
+// fasterVoters returns the voters that have saved later entries than the leader had, and always replied much sooner.
 func (c *diskComparison) fasterVoters(voters []uint64, peers []core.Peer) (faster []uint64) {
 	for _, peer := range peers {
+		roundTrip, hasReplied := c.roundTrips[peer.ID]
 		hasSaved := slices.Contains(voters, peer.ID) && peer.Match > c.index
-		if hasSaved && fasterVoterFactor*c.roundTrips[peer.ID] <= c.shortestSave {
+		if hasSaved && hasReplied && fasterVoterFactor*roundTrip <= c.shortestSave {
 			faster = append(faster, peer.ID)
 		}
 	}

@@ -230,10 +230,7 @@ func (n *Node) checkSpaceFor(change *Change) {
 	if n.storage.Log == nil {
 		return
 	}
-	var bytes uint64
-	for i := range change.Entries {
-		bytes += uint64(len(change.Entries[i].Data)) + entryOverhead
-	}
+	bytes := uint64(entriesBytes(change.Entries))
 	n.uncheckedBytes += bytes
 	if n.uncheckedBytes >= n.replica.space.segmentBytes/checksPerSegment {
 		n.uncheckedBytes = 0

@@ -20,7 +20,7 @@ type waitingCall struct {
 	isLeader      bool // this server leads now
 	isCurrentTerm bool // no term has begun since the entry was appended
 	isCommitted   bool // the commit index has reached the entry's index
-	isDurable     bool // this server has stored its log up to that index
+	isBehindHang  bool // this server has yet to store its log up to that index, and its disk hangs
 	// isBehindRestore is true if the FSM is restoring a snapshot, and this server stepped down at least an
 	// election timeout ago.
 	isBehindRestore bool
@@ -33,12 +33,12 @@ func decideWaitingCall(call waitingCall) callOutcome {
 		return keepWaiting
 	case !call.isCommitted:
 		return failLeadershipLost // no later leader may ever reach this server
-	case !call.isCurrentTerm && !call.isDurable:
-		return failLeadershipLost // a hung disk may be why this server was replaced
+	case !call.isCurrentTerm && call.isBehindHang:
+		return failLeadershipLost // that may be why this server was replaced
 	case call.isBehindRestore:
 		return failLeadershipLost // a Restore can take minutes, while another server serves
 	default:
-		return keepWaiting // it needs only the FSM
+		return keepWaiting // it needs only this server's disk and FSM
 	}
 }
 
@@ -46,6 +46,7 @@ func decideWaitingCall(call waitingCall) callOutcome {
 func (r *replica) failOrphanedProposals() {
 	s := &r.state
 	isBehindRestore := r.applier.restoring > 0 && r.timer.elapsed-r.takeover.steppedDownAt >= r.electionTimeout
+	isDiskHung := r.isDiskHung()
 	r.proposals.backlog.truncate(s.LastIndex)
 	r.proposals.forwarded.truncate(s.LastIndex)
 	r.proposals.calls.Fail(ErrLeadershipLost, func(c *pending.Call) bool {
@@ -53,7 +54,7 @@ func (r *replica) failOrphanedProposals() {
 			isLeader:        s.Role == core.Leader,
 			isCurrentTerm:   c.Term >= s.Term,
 			isCommitted:     c.Index <= s.CommitIndex,
-			isDurable:       c.Index <= r.writer.savedTo,
+			isBehindHang:    isDiskHung && c.Index > r.writer.savedTo,
 			isBehindRestore: isBehindRestore,
 		}) == failLeadershipLost
 	})
@@ -64,6 +65,9 @@ func (r *replica) failStrandedCalls() {
 	forwarded := &r.forwarding.calls
 	if r.applier.restoring > 0 && r.applyingFor() >= r.electionTimeout {
 		forwarded.FailRange(1, r.applier.restoring, ErrOvertaken)
+		r.failOrphanedProposals()
+	}
+	if r.isDiskHung() {
 		r.failOrphanedProposals()
 	}
 	if r.disk.lost != nil { // the log takes no more entries

@@ -1,0 +1,138 @@
+package raft
+
+import (
+	"slices"
+	"time"
+
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/hook"
+)
+
+// A leader saves a long batch in parts. It sends heartbeats after each part, so it stays the leader while its disk
+// makes progress, and still falls silent if the disk hangs. The core learns only of the end of the whole batch.
+// README.md says why a crash between two parts is safe.
+
+func storedBytes(entry *LogEntry) int { return len(entry.Data) + entryOverhead }
+
+func entriesBytes(entries []LogEntry) (bytes int) {
+	for i := range entries {
+		bytes += storedBytes(&entries[i])
+	}
+	return bytes
+}
+
+func changeBytes(change *Change) int { return len(change.Snapshot.Data) + entriesBytes(change.Entries) }
+
+// isCarrier reports whether a stored entry holds this server's identity. A batch has at most one such entry.
+func isCarrier(entry LogEntry) bool {
+	if !entry.Change {
+		return false
+	}
+	change, err := core.DecodeChange(entry.Data)
+	return err == nil && change.Transition == core.Carrier
+}
+
+// division yields the parts of a change. Each part may remove the stored identity, so each leaves one behind.
+type division struct {
+	rest     Change    // has no trailer
+	trailer  *LogEntry // a carrier that follows the end of the log, or nil
+	last     LogEntry  // the last entry of the parts so far
+	required int       // the number of entries that the next part must have, unless it is empty
+}
+
+// divide prepares the parts of a change, after which the log ends at lastIndex.
+func divide(whole *Change, lastIndex uint64) *division {
+	d := &division{rest: *whole}
+	if last := len(whole.Entries) - 1; whole.Entries[last].Index > lastIndex {
+		d.rest.Entries, d.trailer = whole.Entries[:last], &whole.Entries[last]
+	}
+	d.required = max(slices.IndexFunc(d.rest.Entries, isCarrier)+1, 1)
+	return d
+}
+
+func (d *division) isDone() bool { return len(d.rest.Entries) == 0 }
+
+// fitting returns how many entries fit into a part of limit bytes. The required ones always do.
+func (d *division) fitting(limit int) int {
+	bytes := len(d.rest.Snapshot.Data)
+	for count := range d.rest.Entries {
+		bytes += storedBytes(&d.rest.Entries[count])
+		if bytes > limit && count >= d.required {
+			return count
+		}
+	}
+	return len(d.rest.Entries)
+}
+
+// next returns the next part. With a limit of 0, which the first part must not have, it adds nothing to the log.
+func (d *division) next(limit int) *Change {
+	count := 0
+	if limit > 0 {
+		count = d.fitting(limit)
+		d.last = d.rest.Entries[count-1]
+	}
+	part, last := d.rest, &d.last
+	part.Entries = d.rest.Entries[:count:count]
+	part.CommitIndex = min(part.CommitIndex, last.Index)
+	if d.trailer != nil {
+		part.Entries = append(part.Entries, LogEntry{Index: last.Index + 1, Term: last.Term, Change: true, Data: d.trailer.Data})
+	}
+	d.rest.Snapshot, d.required = StoredSnapshot{}, 1
+	d.rest.EntriesFrom, d.rest.Entries = last.Index+1, d.rest.Entries[count:]
+	return &part
+}
+
+// planSave decides how the writer saves the change of the batch that it has just taken. A server without
+// followers needs no heartbeats, and a follower's batch is limited by the leader's flow control.
+func (r *replica) planSave(b *batch) {
+	b.division, b.saveBytes = nil, 0
+	if !r.isService || b.change == nil {
+		return
+	}
+	b.saveBytes, b.partLimit = changeBytes(b.change), r.writer.parts.limit(r.timer.elapsed)
+	if b.saveBytes <= b.partLimit || len(b.change.Entries) < 2 || len(r.events.members) < 2 {
+		return
+	}
+	state, err := r.core.State() // r.state may lack the latest entries
+	if err == nil && state.Role == core.Leader {
+		b.division = divide(b.change, state.LastIndex)
+	}
+}
+
+// saveInParts leaves the last part for acknowledge to count.
+func (n *Node) saveInParts(b *batch) error {
+	for {
+		part := b.division.next(b.partLimit)
+		b.saveBytes = changeBytes(part)
+		if err := n.storage.Save(part); err != nil || b.division.isDone() {
+			return err
+		}
+		if err := n.locked(func(r *replica) error { return r.finishPart(b) }); err != nil {
+			return err
+		}
+	}
+}
+
+// finishPart restarts the time after which the disk counts as hung. Ticks otherwise wait for the end of the batch,
+// so it gives a leader one, which makes its heartbeats due, or makes it step down if it has lost its majority.
+func (r *replica) finishPart(b *batch) error {
+	now := r.now()
+	r.countSave(b)
+	r.writer.lastPart = time.Now()
+	r.writer.busySince = r.timer.elapsed
+	b.partLimit = r.writer.parts.laterLimit(r.timer.elapsed)
+	r.refresh()
+	if r.state.Role == core.Leader {
+		r.advance(r.core.Tick(now))
+	}
+	return r.err
+}
+
+func init() {
+	hook.LastSavedPart = func(node any) time.Time {
+		n := node.(*Node)
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		return n.replica.writer.lastPart
+	}
+}
