@@ -4,10 +4,12 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 )
 
@@ -41,9 +43,50 @@ func TestBurstThatOutlastsTheTimeoutSucceeds(t *testing.T) {
 	}
 }
 
+// ratedLog takes 0.8 s for each MiB while it is slow.
+type ratedLog struct {
+	raft.Storage
+	isSlow atomic.Bool
+}
+
+func (l *ratedLog) Save(change *raft.Change) error {
+	for _, entry := range change.Entries {
+		if l.isSlow.Load() {
+			time.Sleep(time.Duration(len(entry.Data)) * 800 * time.Millisecond / (1 << 20))
+		}
+	}
+	return l.Storage.Save(change)
+}
+
+// The 14 values behind the first form one batch.
+func TestBatchThatOutlastsTheTimeoutSucceeds(t *testing.T) {
+	simulate(t, 0, func(c simulated) {
+		logs := map[uint64]*ratedLog{}
+		for _, id := range c.Voters {
+			c.Crash(id)
+			logs[id] = &ratedLog{Storage: c.Stores[id]}
+			c.Stores[id] = &rafttest.Storage{Backend: logs[id]}
+			c.Start(id)
+		}
+		leader, value := c.Leader(), strings.Repeat("v", 1<<20)
+		c.Until("the leader is healthy", func() bool { return leader.Health() == nil })
+		logs[leader.State().ID].isSlow.Store(true)
+		var clients sync.WaitGroup
+		for i := range 15 {
+			conn := c.connect(leader)
+			clients.Go(func() {
+				if _, err := conn.Do("SET", i, value); err != nil {
+					c.Errorf("write %d: %v", i, err)
+				}
+			})
+		}
+		clients.Wait()
+	})
+}
+
 func TestWriteTimesOutWhenWritesStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var progress writeProgress
+		progress := writeProgress{savedAt: func() time.Time { return time.Time{} }}
 		for _, lastWrite := range []time.Duration{0, timeout / 2, 3 * timeout} {
 			began := time.Now()
 			ctx, cancel := progress.untilStalled()

@@ -8,8 +8,10 @@ import (
 
 // writeProgress times writes out. In a burst, a write may wait longer than the timeout for the ones ahead of it.
 // An error would then help no client, and might leave the outcome unknown. So the timeout starts again whenever
-// another write succeeds. The zero value is ready.
+// another write succeeds, or the disk finishes a part of a long batch.
 type writeProgress struct {
+	savedAt func() time.Time // when the disk last finished such a part
+
 	mu        sync.Mutex
 	writtenAt time.Time // when a write last succeeded
 }
@@ -22,12 +24,13 @@ func (p *writeProgress) noteWritten() {
 
 // remaining returns how long writes may still make no progress.
 func (p *writeProgress) remaining() time.Duration {
+	savedAt := p.savedAt()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return time.Until(p.writtenAt.Add(timeout))
+	return max(time.Until(p.writtenAt.Add(timeout)), time.Until(savedAt.Add(timeout)))
 }
 
-// untilStalled returns a context that ends once no write has succeeded for the timeout, counted from now at the earliest.
+// untilStalled returns a context that ends once writes have made no progress for the timeout, counted from now at the earliest.
 func (p *writeProgress) untilStalled() (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.Background())
 	timer := time.AfterFunc(timeout, func() {
