@@ -1,4 +1,4 @@
-# make test sets SAMPLE, unless FULL=1, and then leaves out the tests that take the most CPU time.
+# make test-quick sets SAMPLE, and so does make test unless FULL=1. They then leave out the tests that take the most CPU time.
 # .ci/run and the single steps, such as make test-shim, run them all. gates.mk and test-lab leave out whole suites.
 ifneq ($(SAMPLE),)
 RUST_SAMPLE = --exclude pontoon-plugin --lib --test paper --test golden --test rules --test store --test c_programs --test header --test layout
@@ -12,7 +12,8 @@ SLOW_SHIM = StateLargerThanMemory BurstIsSentOnceAndFillsTheLink ForwardingToDur
   DownAfterDeposesNoHealthyLeader EndlessInitializationIsReported MeasureListsWhatTheTestsMiss \
   CheckFindsPlantedFaults CheckAcceptsEveryFormOfFSM CheckReopensAndRestoresADurableFSM ClientsOutliveTwoRestoresAndARecovery \
   RemedyForAMissingFileFSMWorksAtANewAddress EntriesStayOnDiskDuringASnapshotTransfer WhichPeersAreTrusted \
-  EveryDirectoryCanBeLostWhileAllRestart EachFaultGetsOneMessage OffersToAVoterWithoutAMajorityBecomeRare
+  EveryDirectoryCanBeLostWhileAllRestart EachFaultGetsOneMessage OffersToAVoterWithoutAMajorityBecomeRare \
+  OverloadWithFaults ServerRestartsFromEveryPartOfABatch
 SLOW_KV = NoSubsetOfADirectoryIsTakenForEmptyOrComplete ClientsAreForgotten SnapshotsStandStill
 SLOW_LABRUN = DocumentsAndMessagesUseTheSameTerms DocumentsOfTheAPIUseStandardTerms DocumentsNameOnlyExistingIdentifiers \
   DocumentsUseStandardTermsAndShortLines VerifyEachYear EveryMixtureOfFiles FilesOfOursHaveNamesOfTheirOwn \
