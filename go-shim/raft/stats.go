@@ -18,8 +18,8 @@ type Counters struct {
 	// invalid reply.
 	Undelivered uint64
 	// The node writes state changes and sends messages in batches. The Batches field counts all
-	// batches, and the Saves field counts the ones that called Storage.Save. SaveTime is the total
-	// time spent in those calls.
+	// batches, and the Saves field counts the calls of Storage.Save, of which a leader's long batch
+	// needs several. SaveTime is the total time spent in those calls.
 	Batches, Saves uint64
 	SaveTime       time.Duration
 	// Ticks counts the election and heartbeat timers that expired.

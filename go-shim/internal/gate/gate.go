@@ -1,8 +1,11 @@
 // Package gate decides when a leader's commands enter its log, and in which order.
 //
-// A burst that entered the log at once would become one long write, which looks like a hung disk. So commands
-// wait in their callers' memory until the log ahead of them is nearly sent and saved. The gate measures no
-// time and no rate. It follows replication, whose flow control already adapts to the followers.
+// A burst that entered the log at once would delay every later command. So commands wait in their callers' memory
+// until the log ahead of them is nearly sent and saved. The gate measures no time and no rate. It follows
+// replication, whose flow control already adapts to the followers.
+//
+// The order is start-time fair queuing. Virtual time is counted in bytes: queue.served is the virtual time at which a
+// lane's next ticket starts, and Gate.clock is the start of the ticket that was called last.
 package gate
 
 import "container/list"
@@ -35,8 +38,8 @@ const (
 const (
 	// shortBytes is the size below which a call's commands are Short.
 	shortBytes = 16 << 10
-	// unsavedSlack is how much of a Save may precede a command that exceeds the limit together with it. Without
-	// that, a trickle of short commands would keep a very long one out of every Save.
+	// unsavedSlack is how much of a batch may precede a command that exceeds the limit together with it. Without
+	// that, a trickle of short commands would keep a very long one out of every batch.
 	unsavedSlack = 1 << 20
 )
 
