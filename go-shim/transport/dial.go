@@ -109,7 +109,11 @@ func (t *TCP) connectInTime(ctx context.Context, address string) (net.Conn, erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	return t.connect(ctx, "tcp", address)
+	conn, err := t.connect(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	return comparableConn(conn), nil
 }
 
 // warnIfOwnNameIsLoopback runs when a peer turns out to be on another machine. Many hosts map their own

@@ -72,16 +72,33 @@ func TestAlternatingRejectionsWarnOnceAMinute(t *testing.T) {
 	})
 }
 
-func TestManyReasonsAreAllLoggedInBoundedMemory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var recent recentReasons
-		for port := range 3 * recentReasonsMax {
-			if reason := fmt.Sprint(port); !recent.add(reason) || recent.add(reason) {
-				t.Fatalf("reason %d is not new exactly once", port)
+func TestWarningsAreBoundedForEveryReason(t *testing.T) {
+	for _, c := range []struct {
+		format string
+		want   int
+	}{
+		{"read tcp 127.0.0.1:7001->127.0.0.1:%d: i/o timeout", 1},
+		{"read tcp [::1]:7001->[::1]:%d: i/o timeout", 1},
+		{"x509: certificate has expired: current time 2027-01-02T12:00:%dZ is after 2026-01-01T00:00:00Z", 1},
+		{"tls: oversized record received with length %d", similarWarningsMax},
+		{"unknown name \"%c\"", similarWarningsMax},
+		{"unknown name %c", warningsMax},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var limit warningLimit
+			count := 0
+			for i := range 500 {
+				if limit.level(fmt.Errorf(c.format, 1000+i)) == slog.LevelWarn {
+					count++
+				}
+				time.Sleep(100 * time.Millisecond) // virtual time
 			}
-		}
-		if len(recent.reasons) > recentReasonsMax {
-			t.Errorf("%d reasons are kept", len(recent.reasons))
-		}
-	})
+			if count != c.want {
+				t.Errorf("%s: %d warnings, want %d", c.format, count, c.want)
+			}
+			if c.want < warningsMax && limit.level(errGreeting) != slog.LevelWarn {
+				t.Errorf("%s hides another reason", c.format)
+			}
+		})
+	}
 }

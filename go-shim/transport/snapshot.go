@@ -29,6 +29,7 @@ func upload(conn net.Conn, peer Peer, hello greeting) {
 	piece := make([]byte, 4+pieceMax)
 	write := func(b []byte) error {
 		conn.SetWriteDeadline(time.Now().Add(uploadTimeout))
+		defer closeAfterDeadline(conn, uploadTimeout).Stop()
 		_, err := conn.Write(b)
 		return err
 	}
