@@ -7,7 +7,7 @@ use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, Per
 use std::panic::RefUnwindSafe;
 use std::path::{Path, PathBuf};
 
-use crate::manifest;
+use crate::{manifest, segment_names};
 
 pub(crate) const LOCK_NAME: &str = "lock";
 /// Only the owner has access to a store.
@@ -199,7 +199,7 @@ impl Directory {
 
 /// Whether a store has files of this name.
 fn is_own(name: &str) -> bool {
-    [LOCK_NAME, manifest::NAME, manifest::NEW_NAME].contains(&name) || manifest::is_segment(name)
+    [LOCK_NAME, manifest::NAME, manifest::NEW_NAME].contains(&name) || segment_names::is_segment(name)
 }
 
 /// Makes a folder and those above it, each durable in the one above.
@@ -242,9 +242,10 @@ impl Folder for Directory {
 
     fn create(&self, name: &str) -> io::Result<fs::File> {
         match self.create_new(name) {
-            // A file that another user left is replaced. The first manifest stays: see `Directory::open`.
+            // A file that another user left is replaced, and so is a link, whose target is not the store's.
+            // The first manifest stays: see `Directory::open`.
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-                if self.path.join(manifest::NAME).exists() {
+                if self.path.join(manifest::NAME).exists() || self.path.join(name).is_symlink() {
                     self.remove(name)?;
                     return self.create_new(name);
                 }

@@ -61,6 +61,8 @@
 //! | `manifest` | lists the segments in order. It is replaced atomically, by renaming `manifest.new` |
 //! | `lock` | excludes other processes. A new store creates it after `manifest.new`, so it is never the only file |
 //!
+//! Other files stay as they are. That includes a file named `log-N` whose content shows that it is not a segment.
+//!
 //! # Format, version 2
 //!
 //! Integers are little-endian. The manifest consists of these fields, of 8 bytes each:
@@ -175,6 +177,7 @@ mod recovery;
 mod report;
 #[cfg_attr(feature = "mutants", path = "../mutants/rules.rs")]
 mod rules;
+mod segment_names;
 #[cfg(feature = "simulated")]
 pub mod simulated;
 mod store;

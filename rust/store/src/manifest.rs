@@ -4,7 +4,7 @@ use crate::error::Error;
 use crate::files::{File, Folder};
 use crate::format::Format;
 use crate::record::Home;
-use crate::rules;
+use crate::{rules, segment_names};
 
 pub(crate) const NAME: &str = "manifest";
 /// Becomes the manifest when it is whole.
@@ -26,7 +26,7 @@ pub(crate) struct SegmentAt {
 
 impl SegmentAt {
     pub(crate) fn file_name(self) -> String {
-        format!("log-{}", self.file)
+        segment_names::file_name(self.file)
     }
 }
 
@@ -113,7 +113,10 @@ impl Manifest {
         };
         let has = |name: &str| files.iter().any(|file| file == name);
         if !has(NAME) {
-            let mut witness = files.iter().map(String::as_str).find(|file| is_segment(file));
+            let mut witness = files
+                .iter()
+                .map(String::as_str)
+                .find(|file| segment_names::is_segment(file));
             if witness.is_none() && has(NEW_NAME) {
                 // The first manifest of a store names nothing. A crash may leave any part of it.
                 let left = content(folder, NEW_NAME)?.and_then(|bytes| Manifest::decode(&bytes).ok()?);
@@ -177,22 +180,6 @@ fn verified(bytes: &[u8], format: Format) -> Option<&[u8]> {
 fn words(bytes: &[u8]) -> Vec<u64> {
     let (words, _) = bytes.as_chunks::<8>();
     words.iter().map(|word| u64::from_le_bytes(*word)).collect()
-}
-
-/// Whether a file of this name is a segment of the log.
-pub(crate) fn is_segment(name: &str) -> bool {
-    let number = name.strip_prefix("log-");
-    number.is_some_and(|number| number.parse::<u64>().is_ok())
-}
-
-/// Removes the segment files that are not in `used`.
-pub(crate) fn remove_unused(folder: &impl Folder, used: &[SegmentAt]) -> Result<(), Error> {
-    let files = folder.files().map_err(Error::io("list", folder.name()))?;
-    let is_used = |name: &str| used.iter().any(|segment| segment.file_name() == name);
-    for name in files.iter().filter(|name| is_segment(name) && !is_used(name)) {
-        folder.remove(name).map_err(Error::io("remove", path(folder, name)))?;
-    }
-    Ok(())
 }
 
 /// A file's name for error messages.

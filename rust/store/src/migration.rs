@@ -7,9 +7,9 @@ use crate::discarded::DiscardedEnd;
 use crate::error::Error;
 use crate::files::{File, Folder};
 use crate::format::Format;
-use crate::manifest::{self, Manifest, SegmentAt, path};
+use crate::manifest::{Manifest, SegmentAt, path};
 use crate::record::{Head, Home, seal};
-use crate::{recovery, rules};
+use crate::{recovery, rules, segment_names};
 
 /// Migrates the store and returns its new manifest, and the end of the log that it did not copy.
 /// The caller removes the old segments.
@@ -20,18 +20,22 @@ pub(crate) fn migrate(folder: &impl Folder, old: &Manifest) -> Result<(Manifest,
     } = recovery::read(folder, old)?;
     // A manifest that is not durable yet could give way to one that names the unused files.
     rules::sync_folder(folder).map_err(Error::io("sync", folder.name()))?;
-    manifest::remove_unused(folder, &old.segments)?;
-    let last_file = old.segments.iter().map(|segment| segment.file).max().unwrap_or(0);
-    let copies = old.segments.iter().zip(last_file + 1..);
+    segment_names::remove_unused(folder, &old.segments)?;
+    let mut file = old.segments.iter().map(|segment| segment.file).max().unwrap_or(0);
+    let mut copies = Vec::new();
+    for segment in &old.segments {
+        file = segment_names::next_number(folder, file, &old.segments)?;
+        copies.push(SegmentAt { file, ..*segment });
+    }
     let new = Manifest {
         format: Format::CURRENT,
         id: old.id,
         durable: next - 1,
-        segments: copies.map(|(segment, file)| SegmentAt { file, ..*segment }).collect(),
+        segments: copies,
     };
     if let Err(error) = copy_segments(folder, old, &new) {
         // The disk may be full. Copies that stay are removed by the next attempt.
-        let _ = manifest::remove_unused(folder, &old.segments);
+        let _ = segment_names::remove_unused(folder, &old.segments);
         return Err(error);
     }
     new.write(folder)?;

@@ -12,6 +12,8 @@ pub(crate) const PART_BYTES: usize = 88;
 pub(crate) const ENTRY_BYTES: usize = 16;
 /// Where records and parts begin.
 pub(crate) const ALIGNMENT: usize = 8;
+/// How a record of any format begins.
+pub(crate) const MAGIC_PREFIX: &[u8] = b"PNTNREC";
 /// Longest record.
 pub(crate) const RECORD_BYTES_MAX: usize = (1 << 31) - 8;
 

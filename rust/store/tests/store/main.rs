@@ -8,6 +8,7 @@ mod damage;
 mod descriptors;
 mod failures;
 mod fixtures;
+mod foreign_files;
 mod kit;
 mod migration;
 mod page_cache;
