@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/internal/transporterr"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -39,13 +40,21 @@ func (s *Server) Health() error {
 	case !isMember || s.awaitsVote(own) || own.Address == s.config.Address && s.config.ClientAddress != "":
 		waiting := fmt.Errorf("%w: %w", raft.ErrNotAdmitted, cmp.Or(finding, errJoining))
 		if s.State().Term == 0 { // the node knows no more than that
-			return waiting
+			return withListenerError(waiting, &s.network)
 		}
 		return errors.Join(waiting, health)
 	case errors.Is(finding, raft.ErrForeignCluster), finding != nil && errors.Is(health, raft.ErrNoLeader):
 		return errors.Join(finding, health)
 	}
 	return health
+}
+
+// withListenerError adds the fault of a listener that has ended, which keeps a server from joining.
+func withListenerError(err error, transport raft.Transport) error {
+	if ended := transporterr.ListenerError(transport); ended != nil {
+		return errors.Join(err, ended)
+	}
+	return err
 }
 
 var errJoining = errors.New("it is joining or catching up: wait")
