@@ -16,7 +16,9 @@ import (
 
 // Config configures a server. It can stay the same for the server's whole life.
 type Config struct {
-	// Dir is the directory for the log and the snapshots. It is created if it does not exist.
+	// Dir is the directory for the log and the snapshots. It is created if it does not exist. The service may
+	// keep its own files there, under other names than log, snapshots, id, address, fsm, restore.part, manifest,
+	// *.snapshot and *.pontoon.
 	Dir string
 	// Address is the HOST:PORT at which the other servers reach this one. It identifies the server, so
 	// use a DNS name if its IP address can change. A directory keeps the spelling with which it joined.

@@ -79,5 +79,9 @@ func (c *Config) claim(disk *storage.Disk, info hook.StorageInfo, fsm raft.FSM) 
 	if _, ok := fsm.(raft.DurableFSM); ok {
 		_ = dir.SetDurable() // a server must start on a full disk too, and its next start tries again
 	}
-	return errors.Join(dir.SetAddress(c.Address), dir.SetID(info.ID))
+	setAddress := dir.SetAddress
+	if info.IsEmpty || info.AwaitsAddress {
+		setAddress = dir.ChangeAddress
+	}
+	return errors.Join(setAddress(c.Address), dir.SetID(info.ID))
 }

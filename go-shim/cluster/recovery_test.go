@@ -210,7 +210,9 @@ func TestServerStartsIfItCannotRecordItsFSM(t *testing.T) {
 		s.crash("a")
 		path := filepath.Join(s.dir("a"), "fsm")
 		s.must(os.Remove(path))
-		s.must(os.Symlink(filepath.Join(s.root, "missing", "fsm"), path)) // the write fails, as on a full disk
+		for _, name := range []string{path, path + ".pontoon"} { // neither can be written, as on a full disk
+			s.must(os.Symlink(filepath.Join(s.root, "missing", "fsm"), name))
+		}
 		s.start("a")
 		s.settle("a")
 	})

@@ -60,7 +60,9 @@ func (c *Config) checkLogExists(dir string, storage *describedStorage, stored *S
 		return fmt.Errorf("%w: SnapshotDir: %w", ErrConfig, err)
 	}
 	for _, entry := range entries {
-		if strings.HasSuffix(entry.Name(), ".snapshot") {
+		// A durable storage is only rejected, so even a renamed snapshot counts. Otherwise the file is moved.
+		isEvidence := storage.IsDurable || snapdir.IsOwn(entry)
+		if isEvidence && strings.HasSuffix(entry.Name(), ".snapshot") {
 			if err := c.keepOrphan(storage, entry.Name()); err != nil {
 				return err
 			}

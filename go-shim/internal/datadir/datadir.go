@@ -9,17 +9,15 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 
-	"pontoon.dev/go-shim/internal/atomicfile"
 	"pontoon.dev/go-shim/internal/snapdir"
-	"pontoon.dev/go-shim/internal/textfile"
-	"pontoon.dev/go-shim/internal/volume"
 )
 
 // NewID returns nine random digits as the ID of an empty directory. A leader rejects an ID that is taken,
 // and a restart draws another.
 func NewID() uint64 { return 1e8 + rand.Uint64N(9e8) }
+
+func isDrawnID(line string) bool { return len(line) == 9 && isID(line) }
 
 // Group is the number of a server's Raft group, in the store and in the transport.
 const Group = 1
@@ -34,7 +32,7 @@ func (d Dir) Log() string { return filepath.Join(string(d), "log") }
 func (d Dir) Snapshots() string { return filepath.Join(string(d), "snapshots") }
 
 // IDFile returns the file that names the server.
-func (d Dir) IDFile() string { return filepath.Join(string(d), "id") }
+func (d Dir) IDFile() string { return d.idFile().path() }
 
 // Staging returns where a restore builds the files. It is inside the data directory, which may be a
 // mount point.
@@ -59,7 +57,7 @@ func (d Dir) HasLog() (bool, error) {
 		return false, fmt.Errorf("%s has the file %s, so it is a part of a data directory: give the directory that contains log and snapshots", d, name)
 	}
 	if name := find(top, "id"); name != "" {
-		return false, d.lostLog(d.IDFile())
+		return false, fmt.Errorf("%w. If that file is the service's own, rename it, because a server needs the name", d.lostLog(d.IDFile()))
 	}
 	if name := find(snapshots, "*.snapshot", "*.part"); name != "" {
 		return false, d.lostLog(filepath.Join(d.Snapshots(), name))
@@ -110,19 +108,6 @@ func (d Dir) ID() (uint64, error) {
 	return id, nil
 }
 
-// addressFile matters only while the log has no address for the server: before it has caught up, and
-// after its removal.
-func (d Dir) addressFile() string { return filepath.Join(string(d), "address") }
-
-// readLine returns the trimmed text of a file, which may be missing.
-func readLine(path string) (string, error) {
-	text, _, err := textfile.Read(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return "", nil
-	}
-	return strings.TrimSpace(strings.Trim(text, "\x00")), err // a crash can leave zeros
-}
-
 // CheckID rejects another server's directory. Two servers with one ID and a log each can both be
 // elected, which loses acknowledged writes.
 func (d Dir) CheckID(id uint64) error {
@@ -131,47 +116,6 @@ func (d Dir) CheckID(id uint64) error {
 		return fmt.Errorf("%s belongs to server %d: give server %d a directory of its own", d, known, id)
 	}
 	return err
-}
-
-// SetID writes the ID file durably, unless it names the server already.
-func (d Dir) SetID(id uint64) error { return d.writeLine(d.IDFile(), fmt.Sprint(id)) }
-
-// SetAddress writes the address file durably, unless it has that address already.
-func (d Dir) SetAddress(address string) error { return d.writeLine(d.addressFile(), address) }
-
-// SetDurable records that the server has a raft.DurableFSM, which can do without the snapshot file.
-func (d Dir) SetDurable() error { return d.writeLine(d.fsmFile(), "durable") }
-
-func (d Dir) fsmFile() string { return filepath.Join(string(d), "fsm") }
-
-// writeLine writes a file unless the disk has its text already.
-func (d Dir) writeLine(path, text string) error {
-	isSynced := reload(path) == nil
-	known, err := readLine(path)
-	if err != nil {
-		return err
-	}
-	if known != text || !isSynced {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			return err
-		}
-		if err := Sync(path); err != nil {
-			return err
-		}
-	}
-	return atomicfile.Sync(string(d))
-}
-
-func reload(path string) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	if err := volume.Reload(file); !atomicfile.IsUnsyncable(err) {
-		return err
-	}
-	return nil
 }
 
 // Sync makes a file, or the entries of a directory, durable.

@@ -19,7 +19,7 @@ func (d Dir) Describe(log raft.Storage) (hook.StorageInfo, error) {
 	}
 	info, err := hook.Inspect(log, id)
 	if err == nil && info.Address == "" && !info.AwaitsAddress {
-		info.Address, err = readLine(d.addressFile())
+		info.Address, err = d.addressFile().read()
 	}
 	return info, err
 }
@@ -51,13 +51,13 @@ func (d Dir) Verify() (report string, err error) {
 // checkSnapshot verifies the snapshot file that the log refers to, and returns its line of Verify's report.
 func (d Dir) checkSnapshot(log raft.Storage) (string, error) {
 	snapshot, err := raft.CheckSnapshot(log, d.Snapshots())
-	fsm, _ := readLine(d.fsmFile())
+	fsm, _ := d.fsmFile().read()
 	switch {
 	case errors.Is(err, raft.ErrCorrupt) && fsm != "":
 		return "There is no valid snapshot file, so the server needs the files of its DurableFSM.\n", nil
 	case errors.Is(err, raft.ErrCorrupt): // release 0.1.3 did not write the file fsm
 		return "", fmt.Errorf("%w. Only if this is a Go service with a DurableFSM, whose own files hold the state: "+
-			"write the word durable into %s, and try again", err, d.fsmFile())
+			"write the word durable into %s, and try again", err, d.fsmFile().freePath())
 	case snapshot != "":
 		return snapshot + ": in order.\n", err
 	default:
@@ -92,7 +92,11 @@ func (d Dir) Recover(id uint64, address string) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return id, errors.Join(raft.RecoverAt(raft.Config{ID: id}, disk.Group(Group), address), disk.Close())
+	err = raft.RecoverAt(raft.Config{ID: id}, disk.Group(Group), address)
+	if err == nil {
+		d.moveAddress(info.Address, address)
+	}
+	return id, errors.Join(err, disk.Close())
 }
 
 // Inspect is Describe for a directory whose log is closed or missing. It changes no file. Opening,

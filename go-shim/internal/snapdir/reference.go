@@ -4,7 +4,9 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"io/fs"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -65,6 +67,12 @@ type File struct {
 
 	entry string // the actual name
 }
+
+// ownName matches the names that a node gives to its files.
+var ownName = regexp.MustCompile(`^\d{20}-(own\.part|[0-9a-f]{1,16}\.snapshot(\.part)?)$`)
+
+// IsOwn reports whether a node may have written an entry of its directory. Others are never removed or renamed.
+func IsOwn(entry fs.DirEntry) bool { return !entry.IsDir() && ownName.MatchString(entry.Name()) }
 
 // parse returns false for a file that is not a snapshot.
 func parse(entry string) (File, bool) {

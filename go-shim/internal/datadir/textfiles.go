@@ -1,0 +1,197 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"pontoon.dev/go-shim/internal/atomicfile"
+	"pontoon.dev/go-shim/internal/textfile"
+	"pontoon.dev/go-shim/internal/volume"
+)
+
+// spareSuffix follows the name of a text file if a file of the service has that name.
+const spareSuffix = ".pontoon"
+
+const durableMark = "durable"
+
+// textFile is a file of one line in a data directory, which the service may share.
+type textFile struct {
+	usual string // its path, unless that is taken
+	// isValid reports whether a line has the form that a server writes.
+	isValid func(line string) bool
+}
+
+func (d Dir) idFile() textFile { return textFile{filepath.Join(string(d), "id"), isID} }
+
+// addressFile matters only while the log has no address for the server: before it has caught up, and
+// after its removal.
+func (d Dir) addressFile() textFile { return textFile{filepath.Join(string(d), "address"), isAddress} }
+
+func (d Dir) fsmFile() textFile { return textFile{filepath.Join(string(d), "fsm"), isDurableMark} }
+
+func isID(line string) bool {
+	id, err := strconv.ParseUint(line, 10, 64)
+	return err == nil && id > 0
+}
+
+func isAddress(line string) bool {
+	_, port, _ := net.SplitHostPort(line)
+	_, err := strconv.ParseUint(port, 10, 16)
+	return err == nil && !strings.ContainsAny(line, " \t\n\"/=")
+}
+
+func isDurableMark(line string) bool { return line == durableMark }
+
+// SetID writes the ID file durably, unless it names the server already. It replaces only an ID that NewID has drawn
+// for an earlier start, or the remains of an interrupted write.
+func (d Dir) SetID(id uint64) error {
+	line := fmt.Sprint(id)
+	return d.idFile().write(line, func(old string) bool { return isDrawnID(old) || strings.HasPrefix(line, old) })
+}
+
+// SetAddress writes the address file durably, unless it has that address already. A file with another address
+// is taken for the service's.
+func (d Dir) SetAddress(address string) error { return d.setAddress(address, false) }
+
+// ChangeAddress is SetAddress for a directory that may have had another address at its previous start.
+func (d Dir) ChangeAddress(address string) error { return d.setAddress(address, true) }
+
+func (d Dir) setAddress(address string, mayChange bool) error {
+	hasStarted := !isMissing(d.IDFile())
+	return d.addressFile().write(address, func(old string) bool {
+		switch {
+		case !hasStarted:
+			return false // a start writes the ID file last, and an empty file may be a new database
+		case isAddress(old):
+			return mayChange
+		default:
+			return strings.HasPrefix(address, old) // an interrupted write
+		}
+	})
+}
+
+// moveAddress follows a recovery from one member address to another, either of which may include a client address.
+func (d Dir) moveAddress(from, to string) {
+	from, _, _ = strings.Cut(from, ",")
+	to, _, _ = strings.Cut(to, ",")
+	old, _ := d.addressFile().read()
+	if old == from && isAddress(old) && isAddress(to) {
+		_ = d.ChangeAddress(to) // the log has the address, and the next start writes a file
+	}
+}
+
+// SetDurable records that the server has a raft.DurableFSM, which can do without the snapshot file. It does not
+// replace even an empty file, because that may be a database that the FSM has just opened.
+func (d Dir) SetDurable() error {
+	return d.fsmFile().write(durableMark, func(string) bool { return false })
+}
+
+func (f textFile) spare() string { return f.usual + spareSuffix }
+
+// path returns the file that is in use.
+func (f textFile) path() string {
+	if line, _ := readLine(f.spare()); f.isValid(line) {
+		return f.spare()
+	}
+	return f.usual
+}
+
+// freePath returns a path for a file that has not been written yet.
+func (f textFile) freePath() string {
+	if isMissing(f.usual) {
+		return f.usual
+	}
+	return f.spare()
+}
+
+func (f textFile) read() (string, error) { return readLine(f.path()) }
+
+// write stores a line. It takes the spare name if the usual one has a file that isOwn rejects.
+func (f textFile) write(line string, isOwn func(old string) bool) error {
+	if f.path() == f.usual && mayWrite(f.usual, line, isOwn) {
+		return writeLine(f.usual, line)
+	}
+	isOwnSpare := func(old string) bool { return f.isValid(old) || strings.HasPrefix(line, old) }
+	if !mayWrite(f.spare(), line, isOwnSpare) {
+		return fmt.Errorf("%s and %s are not this server's files, and it needs one of those names: move one away", f.usual, f.spare())
+	}
+	return writeLine(f.spare(), line)
+}
+
+// mayWrite reports whether writing a line to path destroys nothing but an earlier line of the server.
+func mayWrite(path, line string, isOwn func(old string) bool) bool {
+	info, err := os.Lstat(path)
+	if err != nil {
+		return true // it is missing, or the write fails too
+	}
+	old, err := readLine(path)
+	switch {
+	case err != nil:
+		return false
+	case old == line:
+		return true
+	case old == "" && info.Size() > lineBytesMax:
+		return false // a preallocated file, and not the zeros that a crash leaves
+	default:
+		return info.Mode().IsRegular() && isOwn(old)
+	}
+}
+
+// lineBytesMax exceeds the longest address.
+const lineBytesMax = 300
+
+func isMissing(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, os.ErrNotExist)
+}
+
+// readLine returns the trimmed text of a file. It is empty if the file is missing, or is not a regular file.
+func readLine(path string) (string, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return "", nil // opening a pipe would block
+	}
+	text, _, err := textfile.Read(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return "", nil
+	}
+	return strings.TrimSpace(strings.Trim(text, "\x00")), err // a crash can leave zeros
+}
+
+// writeLine writes a file unless the disk has its text already. After a failed write, a new file is removed.
+func writeLine(path, text string) error {
+	isNew := isMissing(path)
+	isSynced := reload(path) == nil
+	known, err := readLine(path)
+	if err != nil {
+		return err
+	}
+	if known != text || !isSynced {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			if isNew {
+				os.Remove(path)
+			}
+			return err
+		}
+		if err := Sync(path); err != nil {
+			return err
+		}
+	}
+	return atomicfile.Sync(filepath.Dir(path))
+}
+
+func reload(path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if err := volume.Reload(file); !atomicfile.IsUnsyncable(err) {
+		return err
+	}
+	return nil
+}
