@@ -14,6 +14,7 @@ import (
 	"log"
 	"net/http"
 	"sync"
+	"time"
 	"unicode/utf8"
 
 	"pontoon.dev/go-shim/raft"
@@ -85,16 +86,23 @@ func main() {
 		if err := node.Read(r.Context()); err != nil {
 			http.Error(to, err.Error(), http.StatusServiceUnavailable)
 		} else if meaning, ok := w.Load(r.PathValue("word")); ok {
+			to.Header().Set("Content-Type", "text/plain; charset=utf-8") // otherwise a browser may run it as HTML
+			to.Header().Set("X-Content-Type-Options", "nosniff")
 			fmt.Fprintln(to, meaning)
 		}
 	})
 	http.HandleFunc("PUT /{word}", func(to http.ResponseWriter, r *http.Request) {
-		meaning, _ := io.ReadAll(r.Body)
+		meaning, err := io.ReadAll(http.MaxBytesReader(to, r.Body, 1<<20))
+		if err != nil {
+			http.Error(to, "cannot read a meaning of at most 1 MiB: "+err.Error(), http.StatusBadRequest)
+			return
+		}
 		if _, err := node.Propose(r.Context(), fmt.Appendf(nil, "%q=%q", r.PathValue("word"), meaning)); err != nil {
 			http.Error(to, err.Error(), http.StatusServiceUnavailable)
 		}
 	})
-	check(http.ListenAndServe(fmt.Sprint("localhost:", 8000+*id), nil))
+	web := &http.Server{Addr: fmt.Sprint("localhost:", 8000+*id), ReadHeaderTimeout: 10 * time.Second}
+	check(web.ListenAndServe())
 }
 
 func check(err error) {

@@ -22,6 +22,7 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+	"time"
 
 	"pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/raft"
@@ -101,7 +102,8 @@ func run(config cluster.Config, clients net.Listener, wrap func(*counters) raft.
 		}
 		reply(w, members, err)
 	})
-	go func() { check(http.Serve(clients, nil)) }()
+	web := &http.Server{ReadHeaderTimeout: 10 * time.Second}
+	go func() { check(web.Serve(clients)) }()
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	select {

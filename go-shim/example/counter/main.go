@@ -73,7 +73,8 @@ func main() {
 		reply(w, value, err)
 	})
 	handler := http.TimeoutHandler(http.DefaultServeMux, 15*time.Second, "no majority\n") // Read waits for one
-	go func() { check(http.ListenAndServe(os.Args[2], handler)) }()
+	web := &http.Server{Addr: os.Args[2], Handler: handler, ReadHeaderTimeout: 10 * time.Second}
+	go func() { check(web.ListenAndServe()) }()
 
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)

@@ -110,6 +110,8 @@ func handle(mux *http.ServeMux, pattern string, do func(*http.Request) (string, 
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8") // otherwise a browser may run the note as HTML
+		w.Header().Set("X-Content-Type-Options", "nosniff")
 		fmt.Fprintln(w, text)
 	}), 15*time.Second, "no majority\n"))
 }

@@ -79,7 +79,13 @@ func TestClusterOnOnePortReplacesADiskAndRejectsOutsiders(t *testing.T) {
 	await(t, "POST", peers[0]+"/cluster/init", "", "initialized")
 	await(t, "GET", peers[2]+"/cluster/health", "", "ok")
 	await(t, "GET", peers[1]+"/cluster/health", "", "ok")
-	await(t, "PUT", peers[2]+"/note", "hello", "ok")
+	await(t, "PUT", peers[2]+"/note", "<script>hello</script>", "ok")
+	reply, err := http.Get("http://" + peers[0] + "/note")
+	must(t, err)
+	reply.Body.Close()
+	if kind := reply.Header.Get("Content-Type"); !strings.HasPrefix(kind, "text/plain") {
+		t.Errorf("the note has the type %q", kind)
+	}
 	for _, peer := range peers {
 		await(t, "POST", peer+"/cluster/snapshot", "", "ok")
 	}
@@ -89,7 +95,7 @@ func TestClusterOnOnePortReplacesADiskAndRejectsOutsiders(t *testing.T) {
 	listener, err := net.FileListener(kept)
 	must(t, err)
 	start(t, listener, config)
-	await(t, "GET", peers[2]+"/note", "", "hello")
+	await(t, "GET", peers[2]+"/note", "", "<script>hello</script>")
 
 	conn, err := newRaftPort(nil).DialContext(context.Background(), "tcp", peers[0])
 	must(t, err)
@@ -97,5 +103,21 @@ func TestClusterOnOnePortReplacesADiskAndRejectsOutsiders(t *testing.T) {
 	_, err = bufio.NewReader(tls.Client(conn, &tls.Config{InsecureSkipVerify: true})).ReadByte()
 	if err == nil || !strings.Contains(err.Error(), "certificate required") {
 		t.Errorf("a client without a certificate got %v", err)
+	}
+}
+
+func TestUpgradeRejectsAnEndlessReply(t *testing.T) {
+	ours, theirs := net.Pipe()
+	sent := make(chan int)
+	go func() {
+		http.ReadRequest(bufio.NewReader(theirs))
+		count, _ := io.WriteString(theirs, "HTTP/1.1 101 Switching Protocols\r\nPadding: "+strings.Repeat("x", 1<<20))
+		theirs.Close()
+		sent <- count
+	}()
+	err := upgrade(ours, "a:1")
+	ours.Close()
+	if count := <-sent; err == nil || count > replyBytesMax {
+		t.Errorf("upgrade has read %d bytes, and returned %v", count, err)
 	}
 }

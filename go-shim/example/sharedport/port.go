@@ -14,6 +14,9 @@ import (
 // raftPath is where an HTTP connection becomes a Raft connection.
 const raftPath = "/cluster/raft"
 
+// replyBytesMax bounds the reply to an upgrade, which may come from any program at a member's address.
+const replyBytesMax = 16 << 10
+
 // raftPort carries Raft's connections over the service's HTTP port. It is an http.Handler for raftPath, and the
 // transport's listener and dialer. It authenticates no client: the transport's TLS does, inside each connection.
 type raftPort struct {
@@ -85,7 +88,7 @@ func upgrade(conn net.Conn, address string) error {
 		return err
 	}
 	// The dialing side speaks first in Raft's protocol, so this reader takes nothing but the reply.
-	reply, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	reply, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, replyBytesMax)), nil)
 	if err == nil && reply.StatusCode != http.StatusSwitchingProtocols {
 		return fmt.Errorf("%s%s replies %s", address, raftPath, reply.Status)
 	}
