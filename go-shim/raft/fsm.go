@@ -8,6 +8,9 @@ import "io"
 // An FSM may call these methods of its node: Done, Err, Health, Identity, Members, OpenSnapshot,
 // Snapshot, Start, State, Stats, Stop, Subscribe, TransferLeadership.
 //
+// The first call of Restore or Apply can come before New or cluster.Open has returned the node. An FSM
+// that uses its node must wait until the program has given it the node, for instance on a channel.
+//
 // An FSM must not call any other method of its node, or wait for a goroutine that does. Propose,
 // Read, WaitApplied, TakeSnapshot, Shutdown and the membership changes wait for the FSM, so they
 // would block it until their context is done, and Close would block it forever. Health reports a
