@@ -173,3 +173,20 @@ func TestOnlyVoterWithASuppliedListenerLooksForItsOriginal(t *testing.T) {
 		}
 	})
 }
+
+func TestPort0NeedsAListenerWithAnAddr(t *testing.T) {
+	run(t, "a", func(s *site) {
+		s.create("a")
+		s.crash("a")
+		s.peers = ""
+		s.tuneTransport(func(options *transport.Options) { options.Listener = withAddr{Listener: options.Listener} })
+		tune := s.edit
+		s.edit = func(c *cluster.Config) {
+			tune(c)
+			c.Address = "a:0"
+		}
+		s.is(s.open("a"), cluster.ErrWrongAddress, "keeps port 7001")
+		s.wipe("a")
+		s.is(s.open("a"), raft.ErrConfig, "the listener has no Addr")
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 
+	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/transport"
 )
 
@@ -46,14 +47,18 @@ func (s *Server) listenOnFreePort(options transport.Options) (err error) {
 	if err != nil {
 		return err
 	}
+	if s.tcp.Address() == "" {
+		s.closeTransport()
+		return fmt.Errorf("%w: Address has port 0, but the listener has no Addr: give the actual port", raft.ErrConfig)
+	}
 	s.hasNewPort = options.Listener == nil // the caller's listener may have a well-known port
 	s.config.setPort(portOf(s.tcp.Address()))
 	return nil
 }
 
 func (s *Server) listenOnStoredPort(options transport.Options, port string) (err error) {
-	if options.Listener != nil && portOf(options.Listener.Addr().String()) != port {
-		return fmt.Errorf("%w: %s keeps port %s, but the listener is at %s",
+	if options.Listener != nil && portOf(fmt.Sprint(options.Listener.Addr())) != port {
+		return fmt.Errorf("%w: %s keeps port %s, but the listener is at %v",
 			ErrWrongAddress, s.config.Dir, port, options.Listener.Addr())
 	}
 	options.Address = withPort(options.Address, port)
