@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"pontoon.dev/go-shim/internal/transporterr"
 	"pontoon.dev/go-shim/metrics"
 	"pontoon.dev/go-shim/raft"
 )
@@ -15,7 +16,7 @@ func TestCanServeTellsWarningsFromFaults(t *testing.T) {
 		if !metrics.CanServe(warning) {
 			t.Errorf("%v counts as a fault", warning)
 		}
-		for _, fault := range []error{raft.ErrNoLeader, raft.ErrLeaderUnreachable, raft.ErrNotCommitting, raft.ErrBehind, raft.ErrDiskHangs} {
+		for _, fault := range []error{raft.ErrNoLeader, raft.ErrLeaderUnreachable, raft.ErrNotCommitting, raft.ErrBehind, raft.ErrDiskHangs, transporterr.ErrListenerEnded} {
 			if health := errors.Join(fault, warning); metrics.CanServe(health) {
 				t.Errorf("%q counts as a warning", health)
 			}

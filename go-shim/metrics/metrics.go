@@ -11,6 +11,7 @@ import (
 	"fmt"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"pontoon.dev/go-shim/internal/transporterr"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -72,7 +73,7 @@ var metrics = []metric{
 // Use CanServe for a load balancer's health check. The metric pontoon_raft_healthy reports the same
 // value.
 func CanServe(health error) bool {
-	for _, fault := range []error{raft.ErrDiskHangs, raft.ErrApplyStalled, raft.ErrNoLeader, raft.ErrIdentity, raft.ErrNotAdmitted, raft.ErrBehind, raft.ErrNotCommitting, raft.ErrOverloaded, raft.ErrStorage} {
+	for _, fault := range faults {
 		if errors.Is(health, fault) {
 			return false
 		}
@@ -83,6 +84,12 @@ func CanServe(health error) bool {
 		}
 	}
 	return health == nil
+}
+
+// faults are the results of Node.Health that outweigh a warning.
+var faults = []error{
+	raft.ErrDiskHangs, raft.ErrApplyStalled, raft.ErrNoLeader, raft.ErrIdentity, raft.ErrNotAdmitted, raft.ErrBehind,
+	raft.ErrNotCommitting, raft.ErrOverloaded, raft.ErrStorage, transporterr.ErrListenerEnded,
 }
 
 // warnings are the results of Node.Health with which a server still serves, by their label.

@@ -92,8 +92,8 @@ func (t *TCP) pauseAfterFailure(streak *acceptStreak, err error, began time.Time
 	switch {
 	case !streak.hasEnded:
 		t.options.Logger.Log(t.ctx, t.acceptWarnings.level(err), "transport: cannot accept a connection", "reason", err)
-	case !hadEnded && t.acceptWarnings.level(errListenerEnded) == slog.LevelWarn:
-		t.options.Logger.Error(errListenerEnded.Error(), "reason", err)
+	case !hadEnded && t.acceptWarnings.level(transporterr.ErrListenerEnded) == slog.LevelWarn:
+		t.options.Logger.Error(transporterr.ErrListenerEnded.Error(), "reason", err)
 	}
 	select {
 	case <-time.After(pause):
@@ -134,8 +134,6 @@ func isEndOfListener(err error, failingFor time.Duration) bool {
 	}
 }
 
-var errListenerEnded = errors.New("transport: the listener has ended, so no server can connect to this one")
-
 // listenerFailure is the latest error of a listener that has ended.
 type listenerFailure struct {
 	cause error
@@ -148,7 +146,7 @@ func (g *Group) listenerError() error {
 	if failure == nil || time.Since(failure.at) >= listenerEndedAfter {
 		return nil
 	}
-	return fmt.Errorf("%w: %w: restart the server with an open listener", errListenerEnded, failure.cause)
+	return fmt.Errorf("%w: %w: restart the server with an open listener", transporterr.ErrListenerEnded, failure.cause)
 }
 
 // isComparable reports whether a value can be the key of a map.
