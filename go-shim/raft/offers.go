@@ -9,8 +9,9 @@ import (
 // interrupts the service, so a server that avoids leadership remembers its attempts, and waits much longer
 // after each one that has failed.
 
-// With the default election timeout, a voter must lead for a minute, and the waits grow from 10 s to about three hours.
-// An orderly restart of the voter is not a failure, and neither is a crash during the transfer.
+// An offer has failed unless its voter keeps the leadership, for a minute with the default election timeout. The waits
+// then grow from 10 s to about three hours. An orderly restart of the voter is not a failure, and neither is a crash
+// during the transfer.
 const (
 	acceptedTimeouts  = 30 // a voter that leads one term for this many election timeouts has accepted its offer
 	offerWaitTimeouts = 5  // the wait after the first offer
