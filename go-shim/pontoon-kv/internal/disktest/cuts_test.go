@@ -24,6 +24,7 @@ var scenarios = []scenario{
 	{"writes", "ext4", 8, startOne, writeAcrossRestarts, restart(1)},
 	{"segments", "", 6, startOne, func(m *machine) { m.write(8, 6<<20) }, restart(1)},
 	{"three", "", 5, func(m *machine) { m.bootstrap(mnt, 3) }, writeWithACatchUp, restart(3)},
+	{"burst", "ext4", 8, func(m *machine) { m.bootstrap(mnt, 3) }, func(m *machine) { m.burst(8, 1<<20) }, restart(3)},
 	{"join", "", 6, makeBackup, joinFromSnapshot, checkJoined},
 	{"backup", "", 4, makeBackup, func(m *machine) { m.kv("backup", clients(0), mnt+"/backup") }, checkBackup},
 	{"restore", "", 8, makeBackup, func(m *machine) { m.kv("restore", scratch+"/backup", mnt+"/new/parent/0") }, checkRestore},

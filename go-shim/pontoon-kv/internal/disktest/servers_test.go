@@ -140,9 +140,29 @@ func (m *machine) callAny(command string, args ...any) (err error) {
 	return err
 }
 
-// tryWrite writes the next key. The command overwrites its own padding, so that only the log grows.
+// set writes a key. The command overwrites its own padding, so that only the log grows.
+func (m *machine) set(key, padding int) error {
+	return m.callAny("MSET", key, strings.Repeat("x", padding), key, key)
+}
+
+// burst writes the next keys concurrently, so that the leader saves them in parts.
+func (m *machine) burst(count, padding int) {
+	m.Helper()
+	results := make([]chan error, count)
+	for i := range results {
+		results[i] = make(chan error, 1)
+		go func(key int) { results[i] <- m.set(key, padding) }(m.written + i)
+	}
+	for _, result := range results {
+		m.must(<-result)
+		m.written++
+		m.mark("write")
+	}
+}
+
+// tryWrite writes the next key.
 func (m *machine) tryWrite(padding int) error {
-	err := m.callAny("MSET", m.written, strings.Repeat("x", padding), m.written, m.written)
+	err := m.set(m.written, padding)
 	if err == nil {
 		m.written++
 		m.mark("write")
