@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
-	"time"
 
 	"pontoon.dev/go-shim/raft"
 )
@@ -26,9 +25,11 @@ func (s *server) runUntilStopped() error {
 	case <-signaled.Done():
 		stop()
 	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
 	result := make(chan error, 1)
 	go func() {
-		err := s.shutdown(context.Background())
+		err := s.shutdown(ctx)
 		if errors.Is(err, raft.ErrNotTransferred) { // as for the last server of a cluster that is stopped
 			fmt.Fprintln(os.Stderr, "pontoon-kv:", err)
 			err = node.Err()
@@ -37,8 +38,10 @@ func (s *server) runUntilStopped() error {
 	}()
 	select {
 	case err := <-result:
-		return err
-	case <-time.After(timeout):
-		return fmt.Errorf("server %d did not shut down within %v: no acknowledged write is lost", id, timeout)
+		if !errors.Is(err, context.DeadlineExceeded) {
+			return err
+		}
+	case <-ctx.Done():
 	}
+	return fmt.Errorf("server %d did not shut down within %v: no acknowledged write is lost", id, timeout)
 }

@@ -18,11 +18,11 @@ import (
 const (
 	// requestBytes is the default of Config.MaxAppendBytes.
 	requestBytes = 1 << 20
-	// batchBytesMax is the most that the gate lets into one batch. That bounds the wait of a later command.
+	// batchBytesMax is the most that the gate lets into one batch, and the size of the largest part.
 	batchBytesMax = 16 << 20
 )
 
-// gateLimits keeps one full request ready for the followers, and one batch for the disk.
+// gateLimits keeps one full request ready for the followers, and one batch for the disk. limitBatch adapts that one.
 func gateLimits(maxAppendBytes int) gate.Limits {
 	unsent := uint64(max(cmp.Or(maxAppendBytes, requestBytes), spanBytes))
 	return gate.Limits{Unsent: unsent, Unsaved: max(batchBytesMax, unsent)}

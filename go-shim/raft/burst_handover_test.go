@@ -137,7 +137,7 @@ func TestShutdownFinishesWaitingCommands(t *testing.T) {
 	t.Run("on a leader whose disk is slower than the others", func(t *testing.T) {
 		runBurst(t, 3, fastDisk, shortTimeouts, func(c *burst) {
 			c.disks[c.id].bytesPerSecond.Store(slowDisk)
-			wait := c.propose(c.Context(), 80, 256*kib)
+			wait := c.propose(c.Context(), 56, 256*kib)
 			synctest.Wait()
 			if err := c.leader.Shutdown(c.Context()); err != nil {
 				c.Error(err)
@@ -177,6 +177,20 @@ func TestSoleVotersShutdownGivesASlowFSMOneTimeout(t *testing.T) {
 		wait := c.propose(c.Context(), 24, mib)
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(c.Context(), 450*time.Millisecond)
+		defer cancel()
+		if err := c.leader.Shutdown(ctx); err != nil {
+			c.Error(err)
+		}
+		wait()
+	})
+}
+
+func TestShutdownInABurstLeavesTimeForTheTransfer(t *testing.T) {
+	runBurst(t, 5, fastDisk, nil, func(c *burst) {
+		c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond, BytesPerSecond: 2 * mib})
+		wait := c.propose(c.Context(), 100, 128*kib) // 6 s
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(c.Context(), 4*time.Second)
 		defer cancel()
 		if err := c.leader.Shutdown(ctx); err != nil {
 			c.Error(err)

@@ -17,15 +17,14 @@ import (
 // crawlingDisk writes 1 MiB in two thirds of the default minimum election timeout.
 const crawlingDisk = 3 * mib / 2
 
-// The first burst lasts longer than a leader's FSM may be behind.
 func TestLeaderStaysWhileItsDiskMakesProgress(t *testing.T) {
 	for _, cell := range []struct {
 		name                 string
 		leaderRate, diskRate int64
 		count, size          int
 	}{
-		{"slow leader", crawlingDisk, fastDisk, 40, mib},
-		{"short commands", crawlingDisk, fastDisk, 600, 40 * kib},
+		{"slow leader", crawlingDisk, fastDisk, 12, mib},
+		{"short commands", crawlingDisk, fastDisk, 300, 40 * kib},
 		{"equal disks", 2 * mib, 2 * mib, 12, mib},
 		{"long commands", 10 * mib, fastDisk, 4, 6 * mib},
 	} {
@@ -38,13 +37,13 @@ func TestLeaderStaysWhileItsDiskMakesProgress(t *testing.T) {
 	}
 }
 
+// The batch lasts longer than a leader's FSM may be behind.
 func TestBurstOfStartKeepsTheLeader(t *testing.T) {
-	runBurst(t, 3, slowDisk, shortTimeouts, func(c *burst) {
+	runBurst(t, 3, fastDisk, shortTimeouts, func(c *burst) {
+		c.disks[c.id].bytesPerSecond.Store(10 * mib)
 		c.keepsLeader(func() {
-			for i := range 64 {
-				c.start(i, 256*kib)
-			}
-			c.Until("the last command is applied", func() bool { return c.fsms[c.id].count(63) == 1 })
+			c.startBehindASave(repeated(100, 256*kib)...)
+			c.Until("the last command is applied", func() bool { return c.fsms[c.id].count(99) == 1 })
 		})
 	})
 }
@@ -63,6 +62,35 @@ func TestBurstThatMovesTheIdentityKeepsTheLeader(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestMembershipChangeBeforeALongBatchKeepsTheLeader(t *testing.T) {
+	runBurst(t, 3, fastDisk, changeable, func(c *burst) {
+		c.disks[c.id].bytesPerSecond.Store(2 * mib)
+		c.keepsLeader(func() {
+			c.startBehindASave(mib)
+			change := concurrently(1, func(int) error { return c.leader.ForceRemoveServer(c.Context(), c.follower()) })
+			time.Sleep(100 * time.Millisecond)
+			for i := 1; i < 8; i++ { // the change is applied while these are saved
+				c.start(i, mib)
+			}
+			c.expectSuccess(change())
+			c.Until("the last command is applied", func() bool { return c.fsms[c.id].count(7) == 1 })
+		})
+	})
+}
+
+func TestBurstOnASlowLeaderDelaysOthersByFewParts(t *testing.T) {
+	runBurst(t, 3, fastDisk, nil, func(c *burst) {
+		c.disks[c.id].bytesPerSecond.Store(2 * mib)
+		wait := c.propose(c.Context(), 24, mib)
+		time.Sleep(4 * time.Second)
+		for c.leader.Stats().Proposals > 0 {
+			follower := c.Nodes[c.follower()]
+			c.expectSuccess([]error{proposeWithin(c.leader, 2*time.Second), follower.Health()})
+		}
+		c.expectSuccess(wait())
+	})
 }
 
 func TestOldMeasurementOfAFastDiskIsNotUsed(t *testing.T) {

@@ -1,9 +1,6 @@
 package raft
 
-import (
-	"cmp"
-	"time"
-)
+import "time"
 
 const (
 	// partBytesMin is the size of a part until the disk has shown that it can write more.
@@ -16,60 +13,87 @@ const (
 	measurementTimeouts = 10
 )
 
-// partSizer chooses the size of a batch's parts from the duration of earlier Saves.
-type partSizer struct {
-	timeout    time.Duration // the minimum election timeout
-	bytes      int
-	measuredAt time.Duration
+// measuredSave is a finished Save. The zero value is none.
+type measuredSave struct {
+	bytes         int
+	took, endedAt time.Duration
+}
 
-	shortSaves [2]time.Duration // the latest first
-	probes     int              // how many more short Saves it asks for
-	probedAt   time.Duration    // when it last asked
+// partSizer chooses the size of a leader's Saves from the duration of earlier ones.
+type partSizer struct {
+	timeout time.Duration // the minimum election timeout
+
+	long  measuredSave
+	short [2]measuredSave // the latest first; a single one could be an outlier
+	fits  int             // what the disk would write in the allowed time, at the rate of long
+
+	probes   int           // how many more empty parts it asks for
+	probedAt time.Duration // when it last asked
 }
 
 func (p *partSizer) isRecent(at, now time.Duration) bool {
 	return at > 0 && now-at <= measurementTimeouts*p.timeout
 }
 
-// limit returns the size of the next part.
+// limit returns the size of a part.
 func (p *partSizer) limit(now time.Duration) int {
-	if !p.isRecent(p.measuredAt, now) {
+	if !p.isRecent(p.long.endedAt, now) {
 		return partBytesMin
 	}
-	return max(p.bytes, partBytesMin)
+	return max(min(p.fits, partGrowthMax*p.long.bytes), partBytesMin)
 }
 
-// sync returns the time of a Save without data. It uses the faster of two, because one can be an outlier.
-func (p *partSizer) sync() time.Duration {
-	latest, earlier := p.shortSaves[0], p.shortSaves[1]
-	return min(latest, cmp.Or(earlier, latest))
-}
-
-// laterLimit is limit for a part that is not the first of its batch. It is 0 if an empty part must show why the parts
-// are slow. If the cause is the sync and not the bytes, small parts would only add syncs.
-func (p *partSizer) laterLimit(now time.Duration) int {
-	if p.probes > 0 {
-		return 0
+// batchLimit returns the size of a batch that will probably need one part, once the current Save is measured.
+func (p *partSizer) batchLimit(now time.Duration) int {
+	if !p.isRecent(p.long.endedAt, now) {
+		return partGrowthMax * partBytesMin
 	}
-	return p.limit(now)
+	return max(p.fits, partBytesMin)
 }
 
-// note follows each Save that changes the log. The bytes of a part may take half of the time that a sync leaves of the
-// timeout. If a sync leaves almost none, they may take an eighth of its time.
-func (p *partSizer) note(bytes int, took, now time.Duration) {
-	if bytes < shortSaveBytes {
-		p.shortSaves = [2]time.Duration{took, p.shortSaves[0]}
-		p.probes = max(p.probes-1, 0)
-		return
+// wantsProbe reports whether an empty part must show why the disk is slow. If the cause is the sync and not the
+// bytes, small parts would only add syncs.
+func (p *partSizer) wantsProbe() bool { return p.probes > 0 }
+
+func (p *partSizer) sync() time.Duration { return min(p.short[0].took, p.short[1].took) }
+
+// estimate returns what the disk would write in half of the time that a sync leaves of the timeout. If a sync leaves
+// almost none, the bytes may take an eighth of its time.
+func (p *partSizer) estimate(save measuredSave) int {
+	allowed, spent := max((p.timeout-p.sync())/2, p.sync()/8), max(save.took-p.sync(), 1)
+	return int(min(float64(save.bytes)*float64(allowed)/float64(spent), batchBytesMax))
+}
+
+// note follows each Save that changes the log.
+func (p *partSizer) note(save measuredSave) {
+	if save.bytes < shortSaveBytes {
+		p.noteShort(save)
+	} else {
+		p.noteLong(save)
 	}
-	sync := p.sync()
-	allowed, spent := max((p.timeout-sync)/2, sync/8), max(took-sync, 1)
-	if spent <= allowed && 2*bytes < p.limit(now) {
+}
+
+func (p *partSizer) noteShort(save measuredSave) {
+	p.short = [2]measuredSave{save, p.short[0]}
+	if p.wantsProbe() {
+		p.probes--
+		p.fits = p.estimate(p.long)
+	}
+}
+
+func (p *partSizer) noteLong(save measuredSave) {
+	now := save.endedAt
+	if !p.isRecent(p.long.endedAt, now) && !p.isRecent(p.short[1].endedAt, now) {
+		p.short[1] = measuredSave{} // the syncs may have been slow only then
+	}
+	fits := p.estimate(save)
+	if fits >= save.bytes && 2*save.bytes < p.limit(now) {
 		return // a small Save that was fast says nothing about a full part
 	}
-	growth := min(float64(allowed)/float64(spent), partGrowthMax)
-	p.bytes, p.measuredAt = min(int(growth*float64(bytes)), batchBytesMax), now
-	if growth < 2 && !p.isRecent(p.probedAt, now) {
-		p.probes, p.probedAt = len(p.shortSaves), now
+	p.long, p.fits = save, fits
+	canDouble := fits >= min(2*save.bytes, batchBytesMax)
+	isSyncKnownToBeSlow := 4*p.sync() >= save.took
+	if !canDouble && !isSyncKnownToBeSlow && !p.isRecent(p.probedAt, now) {
+		p.probes, p.probedAt = len(p.short), now
 	}
 }

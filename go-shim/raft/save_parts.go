@@ -64,10 +64,11 @@ func (d *division) fitting(limit int) int {
 	return len(d.rest.Entries)
 }
 
-// next returns the next part. With a limit of 0, which the first part must not have, it adds nothing to the log.
+// next returns the next part. It adds nothing to the log after the last entry, or with a limit of 0, which the first
+// part must not have.
 func (d *division) next(limit int) *Change {
 	count := 0
-	if limit > 0 {
+	if limit > 0 && !d.isDone() {
 		count = d.fitting(limit)
 		d.last = d.rest.Entries[count-1]
 	}
@@ -89,43 +90,88 @@ func (r *replica) planSave(b *batch) {
 	if !r.isService || b.change == nil {
 		return
 	}
+	r.limitBatch()
 	b.saveBytes, b.partLimit = changeBytes(b.change), r.writer.parts.limit(r.timer.elapsed)
-	if b.saveBytes <= b.partLimit || len(b.change.Entries) < 2 || len(r.events.members) < 2 {
+	needsParts := b.saveBytes > b.partLimit || r.writer.parts.wantsProbe()
+	if !needsParts || len(b.change.Entries) == 0 || r.isAlone() {
 		return
 	}
 	state, err := r.core.State() // r.state may lack the latest entries
-	if err == nil && state.Role == core.Leader {
+	if err == nil && state.Role == core.Leader && b.change.EntriesFrom <= state.LastIndex {
 		b.division = divide(b.change, state.LastIndex)
 	}
 }
 
-// saveInParts leaves the last part for acknowledge to count.
+func (r *replica) isAlone() bool { return len(r.events.members) < 2 }
+
+// limitBatch lets as much through the gate as the disk writes in one part. Commands, reads and membership changes
+// all wait for the end of a batch.
+func (r *replica) limitBatch() {
+	bytes := batchBytesMax
+	if !r.isAlone() {
+		bytes = r.writer.parts.batchLimit(r.timer.elapsed)
+	}
+	limits := &r.proposals.gate.Limits
+	limits.Unsaved = max(uint64(bytes), limits.Unsent)
+}
+
+// saveInParts leaves the last part for acknowledge to count. The writer may read the partSizer without the lock,
+// because only the end of a Save changes it.
 func (n *Node) saveInParts(b *batch) error {
 	for {
 		part := b.division.next(b.partLimit)
 		b.saveBytes = changeBytes(part)
-		if err := n.storage.Save(part); err != nil || b.division.isDone() {
+		if b.isProbing() {
+			b.saveBytes = 0 // even with a long identity
+		}
+		if err := n.storage.Save(part); err != nil {
 			return err
 		}
-		if err := n.locked(func(r *replica) error { return r.finishPart(b) }); err != nil {
+		if b.division.isDone() && !b.needsProbeAfter(&n.replica.writer.parts) {
+			return nil
+		}
+		if err := n.finishPart(b); err != nil {
 			return err
 		}
 	}
 }
 
-// finishPart restarts the time after which the disk counts as hung. Ticks otherwise wait for the end of the batch,
-// so it gives a leader one, which makes its heartbeats due, or makes it step down if it has lost its majority.
-func (r *replica) finishPart(b *batch) error {
-	now := r.now()
-	r.countSave(b)
-	r.writer.lastPart = time.Now()
-	r.writer.busySince = r.timer.elapsed
-	b.partLimit = r.writer.parts.laterLimit(r.timer.elapsed)
-	r.refresh()
-	if r.state.Role == core.Leader {
-		r.advance(r.core.Tick(now))
+// isProbing reports whether the current Save is an empty part.
+func (b *batch) isProbing() bool { return b.division != nil && b.partLimit == 0 }
+
+// needsProbeAfter reports whether the sizer still wants an empty part once it has the result of the current one.
+func (b *batch) needsProbeAfter(sizer *partSizer) bool {
+	if b.saveBytes < shortSaveBytes {
+		return sizer.probes > 1
 	}
-	return r.err
+	return sizer.wantsProbe()
+}
+
+// finishPart restarts the time after which the disk counts as hung, and lets a leader send again. It does for that
+// what otherwise waits for the next batch: the transport gets the new addresses, and the core gets a tick. That makes
+// the heartbeats due, or makes the leader step down if it has lost its majority.
+func (n *Node) finishPart(b *batch) error {
+	r := n.replica
+	n.mu.Lock()
+	addresses, version := r.addresses.Preview()
+	n.mu.Unlock()
+	n.setAddresses(addresses)
+	return n.locked(func(r *replica) error {
+		now := r.now()
+		r.addresses.MarkPreviewed(version)
+		r.countSave(b)
+		w := &r.writer
+		w.busySince, w.lastPart = r.timer.elapsed, time.Now()
+		b.partLimit = w.parts.limit(r.timer.elapsed)
+		if w.parts.wantsProbe() {
+			b.partLimit = 0
+		}
+		r.refresh()
+		if r.state.Role == core.Leader {
+			r.advance(r.core.Tick(now))
+		}
+		return r.err
+	})
 }
 
 func init() {

@@ -21,6 +21,7 @@ type Tracker struct {
 	// version counts the changes. taken is the version in the latest batch, and published the
 	// version that the transport has.
 	version, taken, published uint64
+	previewed                 uint64 // the version that the transport has, apart from its removals
 }
 
 // proposedAddress is an address in an entry that is stored and may be uncommitted. It takes effect
@@ -66,6 +67,22 @@ func (t *Tracker) TakeUpdates() Book {
 	t.updates, t.taken = nil, t.version
 	return updates
 }
+
+// Preview returns the addresses that TakeUpdates will return, without the removals, and their version. Call
+// MarkPreviewed when the transport has them.
+func (t *Tracker) Preview() (addresses Book, version uint64) {
+	if !t.AreUsable() {
+		addresses = maps.Clone(t.updates)
+		addresses.TakeEmpty()
+	}
+	return addresses, t.version
+}
+
+// MarkPreviewed notes that the transport has a result of Preview.
+func (t *Tracker) MarkPreviewed(version uint64) { t.previewed = version }
+
+// AreUsable reports whether every member's current address has been taken or previewed.
+func (t *Tracker) AreUsable() bool { return !t.HasUpdates() || t.previewed == t.version }
 
 // MarkPublished notes that the transport has the result of the latest TakeUpdates.
 func (t *Tracker) MarkPublished() { t.published = t.taken }
