@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -12,9 +13,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/gomodule/redigo/redis"
 	"pontoon.dev/go-shim/internal/atomicfile"
 	"pontoon.dev/go-shim/internal/datadir"
+	"pontoon.dev/go-shim/pontoon-kv/internal/resp"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -59,8 +60,9 @@ func fetchBackup(ctx context.Context, at string, a access, w io.Writer) (raft.Ba
 	}
 	defer r.Close()
 	defer context.AfterFunc(ctx, func() { r.Close() })()
-	if err := errors.Join(r.Send("RAFT", "BACKUP"), r.Flush()); err != nil {
-		return raft.BackupInfo{}, err
+	r.conn.expect(timeout, 0)
+	if err := r.send([]string{"RAFT", "BACKUP"}); err != nil {
+		return raft.BackupInfo{}, r.explain(err)
 	}
 	info, err := raft.CheckBackup(io.TeeReader(&chunkReader{remote: r}, w))
 	if err != nil && ctx.Err() != nil {
@@ -72,25 +74,24 @@ func fetchBackup(ctx context.Context, at string, a access, w io.Writer) (raft.Ba
 // chunkReader joins the bulk strings that reply to RAFT BACKUP.
 type chunkReader struct {
 	remote *remote
-	chunk  string
+	chunk  bytes.Buffer
 	isDone bool
 }
 
 func (c *chunkReader) Read(p []byte) (int, error) {
-	for c.chunk == "" && !c.isDone {
-		next, err := redis.ReceiveWithTimeout(c.remote.Conn, backupSilence)
+	for c.chunk.Len() == 0 && !c.isDone {
+		c.remote.conn.expect(backupSilence, backupSilence)
+		kind, err := c.remote.replies.Copy(&c.chunk, resp.StringMax)
 		if err != nil {
+			c.chunk.Reset()
 			return 0, c.remote.explain(err)
 		}
-		chunk, isChunk := next.([]byte)
-		c.chunk, c.isDone = string(chunk), !isChunk
+		c.isDone = kind != resp.Bulk
 	}
 	if c.isDone {
 		return 0, io.EOF
 	}
-	n := copy(p, c.chunk)
-	c.chunk = c.chunk[n:]
-	return n, nil
+	return c.chunk.Read(p)
 }
 
 // writeNewFile creates a private file that appears only when it is complete and durable. It never

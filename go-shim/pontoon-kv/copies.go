@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gomodule/redigo/redis"
 	"pontoon.dev/go-shim/internal/descriptors"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
@@ -62,16 +61,22 @@ func (s *server) unblockMembers(o *options, plan move) {
 func (s *server) findOriginal(o *options, old raft.Member) (stillRuns, runsTwice bool) {
 	if listed, _ := findMember(o.members, old.ID); old.ID != o.id {
 		stillRuns = s.checkNotRunning(old, address.Clients(listed.Address)) != nil
-		return stillRuns, stillRuns && isListening(address.Clients(listed.Address))
+		return stillRuns, stillRuns && s.mayRunAt(address.Clients(listed.Address))
 	}
 	at := address.Clients(old.Address)
 	if found, err := s.probe(at, s.access.tls); err != nil || found.is(old.ID, s.node.Identity().Cluster) != nil {
 		return false, false
 	}
 	info, err := callOnce(at, s.access, probeTimeout, "INFO")
-	hasOtherPassword := errors.As(err, new(redis.Error))
+	hasOtherPassword := isRejection(err)
 	stillRuns = hasOtherPassword || strings.Contains(info, fmt.Sprintf("pontoon_id:%d\r", old.ID)) && !strings.Contains(info, runID)
 	return stillRuns, stillRuns
+}
+
+// mayRunAt reports whether a server listens at a client address. One that is starting does not reply yet.
+func (s *server) mayRunAt(at string) bool {
+	_, err := s.probe(at, s.access.tls)
+	return !isDialError(err) && !errors.Is(err, errOtherProgram)
 }
 
 func isListening(at string) bool {

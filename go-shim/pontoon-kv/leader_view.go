@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gomodule/redigo/redis"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 )
@@ -25,7 +24,7 @@ const viewInterval = 2 * time.Second
 type leaderView struct {
 	hasLeader    bool
 	leader, term uint64
-	down         []uint64 // the members that have stopped replying to the leader
+	down         []uint64 // the members that have stopped replying to the leader; without one, those whose address another program has
 	replying     []uint64 // the voters that have replied at their client addresses
 	reachesPorts bool     // this server can reach those addresses, so a voter that is silent there is down
 }
@@ -67,6 +66,7 @@ func (s *server) view(stats *raft.Stats) leaderView {
 		view = fetched.leaderView
 	default:
 		view.replying, view.reachesPorts = fetched.replying, fetched.reachesPorts
+		view.down = append(view.down, fetched.down...)
 	}
 	return view
 }
@@ -76,7 +76,7 @@ func (s *server) view(stats *raft.Stats) leaderView {
 // clients from a healthy cluster, so it names a voter, unless it cannot tell which of them run.
 func (v leaderView) master(own uint64, members []raft.Member) uint64 {
 	self, _ := findMember(members, own)
-	voter := slices.IndexFunc(members, func(m raft.Member) bool { return !m.Learner })
+	voter := slices.IndexFunc(members, func(m raft.Member) bool { return !m.Learner && !slices.Contains(v.down, m.ID) })
 	switch {
 	case v.hasLeader:
 		return v.leader
@@ -152,7 +152,7 @@ func (v leaderView) isViewFor(state raft.State) bool {
 // fetchView asks the leader, or without one all other voters.
 func (s *server) fetchView(state raft.State) (view leaderView) {
 	var mu sync.Mutex
-	var replying []uint64
+	var replying, displaced []uint64
 	var requests sync.WaitGroup
 	for _, m := range s.shownMembers() {
 		mayLead := m.ID == state.Leader
@@ -163,12 +163,15 @@ func (s *server) fetchView(state raft.State) (view leaderView) {
 			continue
 		}
 		requests.Go(func() {
-			line, err := callOnce(address.Clients(m.Address), access{tls: s.access.tls}, probeTimeout, "PROBE", "LEADER")
+			line, err := s.askForView(m)
 			found := parseView(line, m.ID, s.node.Identity().Cluster)
 			mu.Lock()
 			defer mu.Unlock()
-			if err == nil || errors.As(err, new(redis.Error)) { // a release before 0.1.10 rejects the argument
+			switch {
+			case err == nil, isRejection(err): // a release before 0.1.10 rejects the argument
 				replying = append(replying, m.ID)
+			case errors.Is(err, errOtherProgram), errors.Is(err, errOtherServer):
+				displaced = append(displaced, m.ID)
 			}
 			if found.isViewFor(state) && found.term >= view.term {
 				view = found
@@ -177,5 +180,23 @@ func (s *server) fetchView(state raft.State) (view leaderView) {
 	}
 	requests.Wait()
 	view.replying = replying
+	if !state.HasLeader && !view.hasLeader {
+		view.down = displaced
+	}
 	return view
+}
+
+var errOtherServer = errors.New("another server replies at the member's client address")
+
+// askForView sends PROBE LEADER to a member.
+func (s *server) askForView(m raft.Member) (string, error) {
+	conn, err := dialWithin(probeTimeout, address.Clients(m.Address), access{tls: s.access.tls})
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	if !s.isAt(m, conn.identity) {
+		return "", errOtherServer
+	}
+	return conn.call(probeTimeout, "PROBE", "LEADER")
 }

@@ -23,12 +23,7 @@ func (c *cluster) output(p *process) string {
 
 // query sends a command to one server, and follows no redirect.
 func (c *cluster) query(p *process, args ...string) (string, error) {
-	r, err := dial(p.clients, access{})
-	if err != nil {
-		return "", err
-	}
-	defer r.Close()
-	return r.call(3*time.Second, args...)
+	return callOnce(p.clients, access{}, 3*time.Second, args...)
 }
 
 // info has the fields of a server's INFO, or none if it does not reply.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -51,6 +52,9 @@ func (s *server) checkOwnAddress(o *options, stored string) (problem string, isC
 			return "", false
 		}
 		return fmt.Sprintf("%s, but %v: %s", prefix, err, repair), true
+	}
+	if errors.Is(err, errOtherProgram) {
+		return fmt.Sprintf("%s, but %v there: %s", prefix, errOtherProgram, repair), true
 	}
 	if o.givesAddress && address.Clients(o.address) == at {
 		return "", false

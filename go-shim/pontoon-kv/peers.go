@@ -87,10 +87,10 @@ func initCommand(args []string) error {
 	if *isForced {
 		command = append(command, "FORCE")
 	}
-	_, err = ask(args[0], a, command...)
+	err = askForOK(args[0], a, command...)
 	for deadline := time.Now().Add(startTimeout); isDialError(err) && time.Now().Before(deadline); { // the server may be starting
 		time.Sleep(redirectPause)
-		_, err = ask(args[0], a, command...)
+		err = askForOK(args[0], a, command...)
 	}
 	if err == nil {
 		fmt.Println("Initialized a new cluster. The other servers join it by themselves.")

@@ -95,10 +95,12 @@ func (s *server) storeOwnAddress(o *options, stored string) error {
 		if clients == o.clients {
 			return nil
 		}
-		found, silent := s.probe(clients, s.access.tls)
-		if silent == nil && found.server == o.id && found.cluster == s.node.Identity().Cluster {
+		found, probeErr := s.probe(clients, s.access.tls)
+		isSilent := probeErr != nil && !errors.Is(probeErr, errOtherProgram)
+		switch {
+		case probeErr == nil && found.server == o.id && found.cluster == s.node.Identity().Cluster:
 			return nil
-		} else if silent != nil && (err != nil || !address.IsLocal(clients)) {
+		case probeErr != nil && err != nil, isSilent && !address.IsLocal(clients):
 			return nil // watchOwnAddress reports it
 		}
 	}
@@ -174,8 +176,7 @@ func (s *server) askToJoin(o *options) error {
 		}
 	}
 	send := func(subcommand string) error {
-		_, err := ask(o.join, s.access, "RAFT", subcommand, fmt.Sprint(o.id), address.Servers(o.address), address.Clients(o.address))
-		return err
+		return askForOK(o.join, s.access, "RAFT", subcommand, fmt.Sprint(o.id), address.Servers(o.address), address.Clients(o.address))
 	}
 	err := send("JOIN")
 	if err != nil && strings.HasPrefix(err.Error(), "ERR syntax error") { // 0.1.1 and earlier

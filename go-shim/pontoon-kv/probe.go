@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gomodule/redigo/redis"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/pontoon-kv/internal/logclock"
 	"pontoon.dev/go-shim/raft"
@@ -40,35 +39,25 @@ func (c *connection) probe(args [][]byte) reply {
 // probed is a reply to PROBE. It is zero for a build without that command.
 type probed struct {
 	server, cluster uint64
+	wall            int64 // its clock in milliseconds
 	clock           logclock.Reading
 	isFirstRelease  bool // f46fc80
 }
 
 // probe asks the server at a client address who it is.
-func (s *server) probe(at string, secure *tls.Config) (p probed, err error) {
-	conn, err := dialWithin(probeTimeout, at, access{tls: secure})
+func (s *server) probe(at string, secure *tls.Config) (probed, error) {
+	conn, err := openRemote(probeTimeout, at, secure)
 	if err != nil {
-		return p, err
+		return probed{}, err
 	}
 	defer conn.Close()
 	before := s.db.clock.Wall()
-	answer, err := conn.call(probeTimeout, "PROBE")
-	var rejected redis.Error
-	if errors.As(err, &rejected) {
-		// Only f46fc80 replies NOPROTO or NOAUTH to an invalid HELLO.
-		if _, err = conn.call(probeTimeout, "HELLO", "version"); errors.As(err, &rejected) {
-			p.isFirstRelease = strings.HasPrefix(string(rejected), "NO")
-			if p.isFirstRelease || string(rejected) == string(badProtocolVersion.data) {
-				return p, nil
-			}
-		}
+	if err := conn.recognize(probeTimeout, probeTimeout); err != nil {
+		return probed{}, err
 	}
-	var wall int64
-	if err == nil {
-		_, err = fmt.Sscanf(answer, "%d %x %d", &p.server, &p.cluster, &wall)
-	}
-	p.clock = logclock.NewReading(p.server, before, wall, s.db.clock.Wall())
-	return p, err
+	found := conn.identity
+	found.clock = logclock.NewReading(found.server, before, found.wall, s.db.clock.Wall())
+	return found, nil
 }
 
 // is returns an error if the reply shows that it comes from another server than id of this cluster.
@@ -87,6 +76,15 @@ func isShared(members []raft.Member, at string) bool {
 	return len(members) > 1 && !slices.ContainsFunc(members, func(m raft.Member) bool { return address.Clients(m.Address) != at })
 }
 
+// isAt reports whether a reply from a member's client address may come from that member, or through a load balancer
+// from another one.
+func (s *server) isAt(m raft.Member, found probed) bool {
+	if isShared(s.shownMembers(), address.Clients(m.Address)) {
+		m.ID = found.server
+	}
+	return found.is(m.ID, s.node.Identity().Cluster) == nil
+}
+
 // checkClientAddress waits until server id replies at a client address, which clients will be
 // redirected to. A new server must not run f46fc80, which would misread entries of version 2.
 func (s *server) checkClientAddress(ctx context.Context, id uint64, at string, isNew bool) error {
@@ -100,6 +98,9 @@ func (s *server) checkClientAddress(ctx context.Context, id uint64, at string, i
 		found, err := s.probe(at, secure)
 		if isCertificateError(err) { // the server uses TLS, so plain text would only hide the cause
 			return fmt.Errorf("has an invalid -clients-cert at %s: %v", at, err)
+		}
+		if errors.Is(err, errOtherProgram) {
+			return fmt.Errorf("is not at its client address: %v", err)
 		}
 		if err == nil && found.isFirstRelease && isNew {
 			return errors.New("runs an older build: upgrade it first")

@@ -2,63 +2,146 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
-	"flag"
 	"fmt"
+	"io"
+	"io/fs"
+	"net"
 	"strings"
 	"time"
 
-	"github.com/gomodule/redigo/redis"
+	"github.com/tidwall/redcon"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
+	"pontoon.dev/go-shim/pontoon-kv/internal/resp"
 )
 
-// redirectPause is the time between two attempts to reach the leader.
-const redirectPause = 50 * time.Millisecond
+const (
+	// replyMax is the size of a reply that is kept in memory. CLUSTER NODES of the largest cluster fits.
+	replyMax = 1 << 20
+	// paceBytes is how much of a long reply must arrive within each period, so that a trickle ends.
+	paceBytes = 4 << 10
+)
 
-// remote is a connection to a server's client address, for the operator's commands.
+// remote is a connection to a server's client address, for other servers and for the operator's commands.
 type remote struct {
-	redis.Conn
-	at string
+	conn     *pacedConn
+	replies  *resp.Reader
+	at       string
+	identity probed
 }
 
-// dial connects to a server, and authenticates if there is a password.
-func dial(at string, a access) (*remote, error) { return dialWithin(timeout, at, a) }
+// dial is dialWithin for a command of the operator.
+func dial(at string, a access) (*remote, error) {
+	if a.password == "" {
+		// A server binds its port before it has opened its log, and replies only after that.
+		return dialAndWait(timeout, changeTimeout+timeout, at, a)
+	}
+	return dialWithin(timeout, at, a)
+}
 
+// dialWithin connects to a server, and authenticates if there is a password. Another program gets neither the
+// password nor a command.
 func dialWithin(limit time.Duration, at string, a access) (*remote, error) {
+	return dialAndWait(limit, limit, at, a)
+}
+
+// dialAndWait is dialWithin with its own limit for the start of the first reply.
+func dialAndWait(limit, firstReply time.Duration, at string, a access) (*remote, error) {
+	r, err := openRemote(limit, at, a.tls)
+	if err != nil {
+		return nil, err
+	}
+	err = r.recognize(firstReply, limit)
+	if err == nil && a.password != "" {
+		err = r.login(limit, a)
+	}
+	if err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+// openRemote opens a connection to whichever program listens at an address.
+func openRemote(limit time.Duration, at string, secure *tls.Config) (*remote, error) {
 	at, err := address.Dial(at)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := redis.Dial("tcp", at, redis.DialPassword(a.password), redis.DialUseTLS(a.tls != nil), redis.DialTLSConfig(a.tls),
-		redis.DialConnectTimeout(limit), redis.DialTLSHandshakeTimeout(limit), redis.DialReadTimeout(limit), redis.DialWriteTimeout(limit))
-	if rejected, ok := err.(redis.Error); ok && a.undecoded != "" && strings.HasPrefix(string(rejected), "WRONGPASS") {
-		return dialWithin(limit, at, access{password: a.undecoded, tls: a.tls})
+	conn, err := net.DialTimeout("tcp", at, limit)
+	if err != nil {
+		return nil, err
 	}
-	r := &remote{conn, at}
-	if isDialError(err) || isCertificateError(err) {
-		return r, err
+	r := &remote{conn: &pacedConn{Conn: conn}, at: at}
+	r.replies = resp.NewReader(r.conn)
+	if secure == nil {
+		return r, nil
 	}
-	return r, r.explain(err)
+	secure = secure.Clone()
+	secure.ServerName, _ = address.Split(at)
+	client := tls.Client(conn, secure)
+	r.conn.Conn = client
+	conn.SetDeadline(time.Now().Add(limit))
+	if err := client.Handshake(); err != nil {
+		conn.Close()
+		return nil, r.explain(err)
+	}
+	return r, nil
 }
 
-// call sends a command and returns its reply as text.
+func (r *remote) Close() error { return r.conn.Close() }
+
+func (r *remote) login(limit time.Duration, a access) error {
+	_, err := r.call(limit, "AUTH", a.password)
+	if a.undecoded != "" && strings.HasPrefix(rejectionIn(err), "WRONGPASS") {
+		_, err = r.call(limit, "AUTH", a.undecoded)
+	}
+	return err
+}
+
+// exchange sends a command, and copies a reply of at most size bytes. The caller has set the timeouts.
+func (r *remote) exchange(to io.Writer, size int64, args []string) error {
+	if err := r.send(args); err != nil {
+		return err
+	}
+	_, err := r.replies.Copy(to, size)
+	return err
+}
+
+func (r *remote) send(args []string) error {
+	request := redcon.AppendArray(nil, len(args))
+	for _, arg := range args {
+		request = redcon.AppendBulkString(request, arg)
+	}
+	_, err := r.conn.Write(request)
+	return err
+}
+
+// call sends a command and returns its reply as text, all within limit.
 func (r *remote) call(limit time.Duration, args ...string) (string, error) {
-	result, err := redis.DoWithTimeout(r.Conn, limit, args[0], redis.Args{}.AddFlat(args[1:])...)
-	return format(result), r.explain(err)
+	var text strings.Builder
+	r.conn.expect(limit, 0)
+	if err := r.exchange(&text, replyMax, args); err != nil {
+		return "", r.explain(err)
+	}
+	return text.String(), nil
 }
 
-// callWhileAlive is call without a limit, for as long as the server replies on other connections.
-func (r *remote) callWhileAlive(a access, args ...string) (string, error) {
+// callWhileAlive sends a command and copies its reply. It waits for the start of that reply as long as the
+// server replies on other connections.
+func (r *remote) callWhileAlive(a access, to io.Writer, size int64, args []string) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
 		for !wait(ctx.Done(), changeTimeout) {
-			if _, err := callOnce(r.at, a, timeout, "PING"); err != nil && !errors.As(err, new(redis.Error)) {
+			if _, err := callOnce(r.at, a, timeout, "PING"); err != nil && !isRejection(err) {
 				r.Close()
 			}
 		}
 	}()
-	return r.call(0, args...)
+	r.conn.expect(0, changeTimeout)
+	return r.explain(r.exchange(to, size, args))
 }
 
 // callOnce sends one command to one server.
@@ -71,120 +154,59 @@ func callOnce(at string, a access, limit time.Duration, args ...string) (string,
 	return conn.call(limit, args...)
 }
 
-// explain adds the likely cause to an error that does not name it.
+// isRejection reports whether an error is the reply of a server.
+func isRejection(err error) bool { return errors.As(err, new(resp.Error)) }
+
+// rejectionIn returns the text of an error that is a server's reply, or "".
+func rejectionIn(err error) string {
+	var rejected resp.Error
+	errors.As(err, &rejected)
+	return string(rejected)
+}
+
+// explain adds the address and the likely cause to an error that does not name them.
 func (r *remote) explain(err error) error {
-	if rejected, isReply := err.(redis.Error); strings.HasPrefix(string(rejected), "NOAUTH") {
+	isOutputError := errors.As(err, new(*fs.PathError))
+	switch {
+	case strings.HasPrefix(rejectionIn(err), "NOAUTH"):
 		return fmt.Errorf("%w Give -password-file before the address", err)
-	} else if err == nil || isReply {
+	case err == nil, isRejection(err), isCertificateError(err), isOutputError:
 		return err
+	case errors.Is(err, resp.ErrInvalid):
+		return fmt.Errorf("%s sent an %w", r.at, err)
 	}
 	return fmt.Errorf("no reply from %s, which must be a server's -clients address (with TLS, give -clients-ca): %w", r.at, err)
 }
 
-// format puts the elements of an array on separate lines. Nil is empty.
-func format(result any) string {
-	switch result := result.(type) {
-	case nil:
-		return ""
-	case []byte:
-		return string(result)
-	case []any:
-		var lines []string
-		for _, item := range result {
-			lines = append(lines, format(item))
-		}
-		return strings.Join(lines, "\n")
-	}
-	return fmt.Sprint(result)
+// pacedConn limits the time of a reply.
+type pacedConn struct {
+	net.Conn
+	period    time.Duration
+	timeLeft  time.Duration // of the current period; only the time in Read counts, because the output may block
+	bytesLeft int           // that must arrive in it; 0 before the reply has begun
 }
 
-// ask sends one command to a cluster and returns the reply. It follows redirects, and waits for a
-// leader as long as timeout. It repeats only a command that is known not to have been executed.
-func ask(first string, a access, args ...string) (string, error) {
-	var leaderErr error // why the latest redirect could not be followed
-	for at, deadline := first, time.Now().Add(timeout); ; time.Sleep(redirectPause) {
-		r, err := dial(at, a)
-		if err != nil && at == first {
-			return "", err
-		} else if err != nil {
-			leaderErr = fmt.Errorf("%s redirects to the leader at %s: %w", first, at, err)
-			if time.Now().After(deadline) {
-				return "", leaderErr
-			}
-			at = first // another server may become the leader
-			continue
-		} else if at != first {
-			leaderErr = nil
-		}
-		reply, err := r.callWhileAlive(a, args...)
-		r.Close()
-		var rejected redis.Error
-		isRejected, isLate := errors.As(err, &rejected), time.Now().After(deadline)
-		if isLate && leaderErr != nil && strings.HasPrefix(string(rejected), "MOVED ") {
-			return "", leaderErr
-		}
-		if !isRejected || isLate {
-			return reply, err
-		}
-		switch words := strings.Fields(string(rejected)); {
-		case len(words) == 3 && words[0] == "MOVED":
-			at = words[2]
-		case len(words) > 0 && words[0] == "CLUSTERDOWN":
-			at = first
-		default:
-			return "", err
-		}
+// expect sets the timeouts for the next reply, where 0 is none. Without a period, limit is for the whole reply.
+// Otherwise it is for the first byte, and paceBytes must then arrive in each period.
+func (c *pacedConn) expect(limit, period time.Duration) {
+	var deadline time.Time
+	if limit > 0 {
+		deadline = time.Now().Add(limit)
 	}
+	c.SetDeadline(deadline)
+	c.period, c.bytesLeft = period, 0
 }
 
-// isRaft reports whether a command is RAFT with this subcommand and no argument.
-func isRaft[T string | []byte](args []T, subcommand string) bool {
-	return len(args) == 2 && strings.EqualFold(string(args[0]), "RAFT") && strings.EqualFold(string(args[1]), subcommand)
-}
-
-// parseRemote parses the flags of a command that connects to a server. The command takes between
-// least and most other arguments, which form describes.
-func parseRemote(flags *flag.FlagSet, form string, least, most int, args []string) (a access, rest []string, err error) {
-	o := &options{}
-	flags.StringVar(&o.password, "password-file", "", "file with the password that clients need")
-	flags.StringVar(&o.clientsCA, "clients-ca", "", "use TLS, and trust the authorities in this PEM file")
-	if rest, err = parseCommand(flags, "[-password-file FILE] [-clients-ca FILE] "+form, least, most, args); err != nil {
-		return a, nil, err
+func (c *pacedConn) Read(b []byte) (int, error) {
+	began := time.Now()
+	if c.bytesLeft > 0 {
+		c.SetReadDeadline(began.Add(c.timeLeft))
 	}
-	if rest[0], err = address.Dial(rest[0]); err != nil {
-		return a, nil, err
+	n, err := c.Conn.Read(b)
+	c.timeLeft -= time.Since(began)
+	c.bytesLeft -= n
+	if c.period > 0 && c.bytesLeft <= 0 {
+		c.timeLeft, c.bytesLeft = c.period, paceBytes
 	}
-	a, err = o.clientAccess()
-	return a, rest, err
-}
-
-// sendCommand is "pontoon-kv send".
-func sendCommand(args []string) error {
-	a, args, err := parseRemote(flag.NewFlagSet("send", flag.ExitOnError), "HOST:PORT COMMAND…", 2, argumentsMax, args)
-	if err != nil {
-		return err
-	}
-	if isRaft(args[1:], "BACKUP") {
-		return errors.New("RAFT BACKUP replies with a stream: use pontoon-kv backup")
-	}
-	reply, err := ask(args[0], a, args[1:]...)
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Println(reply)
-	return err
-}
-
-// snapshotCommand is "pontoon-kv snapshot".
-func snapshotCommand(args []string) error {
-	a, args, err := parseRemote(flag.NewFlagSet("snapshot", flag.ExitOnError), "HOST:PORT", 1, 1, args)
-	if err != nil {
-		return err
-	}
-	index, err := ask(args[0], a, "RAFT", "SNAPSHOT")
-	if err != nil {
-		return err
-	}
-	fmt.Printf("The server at %s has a snapshot up to entry %s.\n", args[0], index)
-	return nil
+	return n, err
 }

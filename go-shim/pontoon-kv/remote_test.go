@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -8,29 +9,114 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"pontoon.dev/go-shim/pontoon-kv/internal/resp"
 )
 
 func TestFailedCommandNamesTheLikelyMistake(t *testing.T) {
-	for _, c := range []struct{ password, reply, want string }{
-		{"secret", "", "-clients address"},
-		{"", "", "-clients address"},
-		{"", "-NOAUTH Authentication required.\r\n", "-password-file"},
+	closing := startProgram(t, func(string) (string, bool) { return "", false })
+	for _, c := range []struct{ at, password, want string }{
+		{closing, "secret", "-clients address"},
+		{closing, "", "-clients address"},
+		{alone(t, "secret"), "", "-password-file"},
 	} {
-		listener, err := net.Listen("tcp", free(t))
-		if err != nil {
-			t.Fatal(err)
-		}
-		go func() {
-			if conn, err := listener.Accept(); err == nil {
-				conn.Read(make([]byte, 1024))
-				io.WriteString(conn, c.reply)
-				conn.Close()
-			}
-		}()
-		if _, err := ask(listener.Addr().String(), access{password: c.password}, "RAFT", "INIT"); !strings.Contains(fmt.Sprint(err), c.want) {
+		if _, err := ask(c.at, access{password: c.password}, "RAFT", "INIT"); !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%+v: got %v", c, err)
 		}
-		listener.Close()
+	}
+}
+
+// startImitator starts a program that passes for a server, and then sends one reply to every command.
+func startImitator(t *testing.T, reply string) string {
+	return startProgram(t, func(command string) (string, bool) {
+		if command == "PROBE" {
+			return string(text("1 00000000000000ab 5").resp2()), true
+		}
+		return reply, true
+	})
+}
+
+func TestBadReplyOfAServerFailsEveryCommand(t *testing.T) {
+	for _, reply := range []string{"$999999999999999\r\n", "*999999999999999\r\n", strings.Repeat("*1\r\n", 100), "+" + strings.Repeat("x", 2<<20), "%1\r\n"} {
+		at := startImitator(t, reply)
+		_, callErr := callOnce(at, access{}, timeout, "INFO")
+		_, loginErr := dial(at, access{password: "secret"})
+		for i, err := range []error{
+			callErr, loginErr, sendCommand([]string{at, "GET", "k"}), initCommand([]string{at}), snapshotCommand([]string{at}),
+			backupCommand([]string{at, filepath.Join(t.TempDir(), "backup")}),
+		} {
+			if !strings.Contains(fmt.Sprint(err), at+" sent an invalid reply") {
+				t.Errorf("%.20q, command %d: got %v", reply, i, err)
+			}
+		}
+	}
+}
+
+func TestCommandsNeedTheirOwnReply(t *testing.T) {
+	at := startImitator(t, "+QUEUED\r\n")
+	for name, err := range map[string]error{
+		"init": initCommand([]string{at}), "snapshot": snapshotCommand([]string{at}), "backup": backupCommand([]string{at, filepath.Join(t.TempDir(), "backup")}),
+	} {
+		if !strings.Contains(fmt.Sprint(err), at) {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestLongReplyIsCopiedButNotKept(t *testing.T) {
+	at, value := alone(t, ""), strings.Repeat("v", valueMax)
+	if err := askForOK(at, access{}, "SET", "k", value); err != nil {
+		t.Fatal(err)
+	}
+	var got strings.Builder
+	if err := askInto(&got, resp.Unlimited, at, access{}, []string{"MGET", "k", "none", "k"}); err != nil || got.String() != value+"\n\n"+value {
+		t.Errorf("got %d bytes: %v", got.Len(), err)
+	}
+	if _, err := callOnce(at, access{}, timeout, "GET", "k"); !errors.Is(err, resp.ErrInvalid) {
+		t.Errorf("a server would keep the value: %v", err)
+	}
+}
+
+func TestReplyMayBeLateOrSlowButNotTrickle(t *testing.T) {
+	const period = time.Minute
+	for _, c := range []struct {
+		name           string
+		bytesPerPeriod int
+		outputPause    time.Duration
+		isComplete     bool
+	}{
+		{"slow link", 2 * paceBytes, 0, true},
+		{"blocked output", 2 * paceBytes, 10 * period, true},
+		{"trickle", paceBytes / 4, 0, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			near, far := net.Pipe()
+			defer near.Close()
+			go func() {
+				defer far.Close()
+				time.Sleep(time.Hour)
+				for range 50 {
+					if _, err := far.Write(make([]byte, c.bytesPerPeriod/10)); err != nil {
+						return
+					}
+					time.Sleep(period / 10)
+				}
+			}()
+			conn := &pacedConn{Conn: near}
+			conn.expect(0, period)
+			var err error
+			for err == nil {
+				_, err = conn.Read(make([]byte, paceBytes))
+				time.Sleep(c.outputPause)
+			}
+			if (err == io.EOF) != c.isComplete {
+				t.Errorf("%s: got %v", c.name, err)
+			}
+			near.Close()
+			time.Sleep(period) // the sender stops
+		})
 	}
 }
 

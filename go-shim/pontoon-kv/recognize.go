@@ -1,0 +1,77 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"pontoon.dev/go-shim/pontoon-kv/internal/resp"
+)
+
+// identityMax is the size of a reply from a program that is not recognized yet.
+const identityMax = 1 << 10
+
+var errOtherProgram = errors.New("another program than pontoon-kv replies")
+
+var (
+	probeReply = regexp.MustCompile(`^\d+ [0-9a-f]{16} -?\d+$`)
+	// clientLimitReply has a number, which the same error of Redis lacks.
+	clientLimitReply = regexp.MustCompile(`^ERR max number of clients reached \(\d+\)$`)
+)
+
+// earlyRelease is a question that changes nothing and needs no password, and the error with which only a
+// release without PROBE replies.
+type earlyRelease struct {
+	question  []string
+	rejection string
+	isFirst   bool // 0.1.0, and not 0.1.1
+}
+
+// earlyReleases are listed by their errors for PROBE, which other programs have too.
+var earlyReleases = map[string]earlyRelease{
+	`ERR unknown command "PROBE"`:     {[]string{"ONCE"}, `ERR wrong number of arguments for "once"`, true},
+	"NOAUTH Authentication required.": {[]string{"AUTH", ""}, "WRONGPASS invalid password", true},
+
+	"ERR unknown command 'PROBE', with args beginning with: ": {[]string{"ONCE"}, "ERR wrong number of arguments for 'once' command", false},
+}
+
+// recognize sets r.identity, or fails unless a release of pontoon-kv replies. The first reply must begin within
+// firstReply, and every other wait has limit.
+func (r *remote) recognize(firstReply, limit time.Duration) error {
+	var text strings.Builder
+	r.conn.expect(firstReply, limit)
+	err := r.exchange(&text, identityMax, []string{"PROBE"})
+	early, mayBeEarly := earlyReleases[rejectionIn(err)]
+	switch {
+	case err == nil && r.identity.parse(text.String()):
+		return nil
+	case clientLimitReply.MatchString(rejectionIn(err)):
+		return err
+	case mayBeEarly:
+		text.Reset()
+		r.conn.expect(limit, 0)
+		err = r.exchange(&text, identityMax, early.question)
+		if rejectionIn(err) == early.rejection {
+			r.identity.isFirstRelease = early.isFirst
+			return nil
+		}
+	}
+	var evidence string
+	switch {
+	case err == nil, isRejection(err):
+		evidence = fmt.Sprintf("%.64q", text.String()+rejectionIn(err))
+	case errors.Is(err, resp.ErrInvalid):
+		evidence = err.Error()
+	default:
+		return r.explain(err)
+	}
+	return fmt.Errorf("%w at %s, which must be a server's -clients address (%s)", errOtherProgram, r.at, evidence)
+}
+
+// parse reads a reply to PROBE, and reports whether it is one.
+func (p *probed) parse(text string) bool {
+	_, err := fmt.Sscanf(text, "%d %x %d", &p.server, &p.cluster, &p.wall)
+	return err == nil && probeReply.MatchString(text)
+}
