@@ -90,9 +90,10 @@ func clusterSlots(own uint64, view leaderView, members []raft.Member) reply {
 
 func clusterNodes(own uint64, view leaderView, members []raft.Member) reply {
 	var lines strings.Builder
+	master := view.master(own, members)
 	for _, m := range members {
-		role, served := "slave "+nodeName(view.leader), ""
-		if m.ID == view.leader {
+		role, served := "slave "+nodeName(master), ""
+		if m.ID == master {
 			role, served = "master -", fmt.Sprintf(" 0-%d", slots-1)
 		}
 		if m.Learner {

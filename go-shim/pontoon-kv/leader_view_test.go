@@ -45,6 +45,33 @@ func TestViewComesOnlyFromThatLeaderOfThisCluster(t *testing.T) {
 	}
 }
 
+func TestNodesAndSlotsNameTheSameMasterWithoutALeader(t *testing.T) {
+	members := []raft.Member{{ID: 1, Address: "a:1,a:2"}, {ID: 2, Address: "b:1,b:2"}, {ID: 3, Address: "c:1,c:2", Learner: true}}
+	for _, c := range []struct {
+		own, master uint64
+		view        leaderView
+	}{
+		{2, 2, leaderView{}},
+		{3, 3, leaderView{}},
+		{3, 1, leaderView{reachesPorts: true}},
+		{3, 2, leaderView{reachesPorts: true, replying: []uint64{2}}},
+		{3, 2, leaderView{reachesPorts: true, down: []uint64{1}}},
+		{3, 3, leaderView{reachesPorts: true, down: []uint64{1, 2}}},
+	} {
+		master := nodeName(c.master)
+		if got := clusterSlots(c.own, c.view, members).items[0].items[2].items[2].data; string(got) != master {
+			t.Errorf("%+v: CLUSTER SLOTS names %s", c, got)
+		}
+		for line := range strings.Lines(string(clusterNodes(c.own, c.view, members).data)) {
+			fields := strings.Fields(line)
+			isMaster := strings.Contains(fields[2], "master") && fields[len(fields)-1] == "0-16383"
+			if isMaster != (fields[0] == master) || isMaster == (fields[3] == master) {
+				t.Errorf("%+v: CLUSTER NODES has %q", c, line)
+			}
+		}
+	}
+}
+
 // expectSlots waits until a server lists these servers in CLUSTER SLOTS, with the first as the master.
 func (c *cluster) expectSlots(at *process, want ...*process) {
 	c.Helper()
