@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"net"
 	"os"
@@ -37,7 +36,7 @@ func always() bool { return true }
 func (d *duplex) isClosedByClient() bool {
 	d.SetReadDeadline(time.Now().Add(stallDelay))
 	defer d.SetReadDeadline(time.Time{})
-	_, err := io.CopyN(&d.backlog, d.Conn, int64(backlogMax-d.backlog.Len()))
+	err := d.backlog.fill(d.Conn, backlogMax)
 	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 

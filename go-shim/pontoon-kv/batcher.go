@@ -2,6 +2,7 @@ package main
 
 import (
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 )
@@ -71,7 +72,12 @@ func (t *together) join(group [][][]byte) (r *round, begin int) {
 	}
 	r = t.next
 	begin = len(r.group)
-	r.group, r.bytes = append(r.group, group...), r.bytes+bytes
+	if begin == 0 {
+		r.group = slices.Clip(group) // it is copied only if others join
+	} else {
+		r.group = append(r.group, group...)
+	}
+	r.bytes += bytes
 	r.clients++
 	return r, begin
 }

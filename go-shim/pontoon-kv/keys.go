@@ -59,7 +59,7 @@ func (d view) flush(args [][]byte) reply {
 		d.remove([]byte(key))
 	}
 	if d.keys.count > 0 {
-		d.keys = newKeyspace()
+		d.keys = d.keys.emptied()
 	}
 	return replyOK
 }

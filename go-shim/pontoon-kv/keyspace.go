@@ -63,6 +63,13 @@ func newKeyspace() *keyspace {
 	return &keyspace{shards: make([]shard, shardCount), segments: []segment{{records: make([]byte, 0, 1<<offsetBits)}}}
 }
 
+// emptied returns a keyspace without keys, which replaces k. It takes over the rest of the head segment, because the
+// replies of a transaction would otherwise keep a whole segment alive for each FLUSHALL.
+func (k *keyspace) emptied() *keyspace {
+	head := k.segments[k.head].records
+	return &keyspace{shards: make([]shard, shardCount), segments: []segment{{records: head[len(head):]}}}
+}
+
 // position orders keys. It is the same on every server, so a SCAN cursor survives a failover.
 func position(key []byte) uint64 { return siphash.Hash(0, 0, key) >> (64 - shardBits - tagBits) }
 

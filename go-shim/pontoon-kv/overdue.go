@@ -57,11 +57,9 @@ func (d *duplex) markOverdueAfter(command func()) {
 
 // readAhead adds input to the backlog, and returns how much of the backlog arrived before end.
 func (d *duplex) readAhead(end time.Time) (earlyBytes int) {
-	buffer := make([]byte, bufferSize)
 	for d.backlog.Len() < readAheadBytes {
 		earlyBytes = d.backlog.Len()
-		n, err := d.Conn.Read(buffer)
-		d.backlog.Write(buffer[:n])
+		err := d.backlog.readOnce(d.Conn, bufferSize)
 		if err != nil || time.Now().After(end) { // a later Read finds a closed connection
 			return earlyBytes
 		}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"bytes"
 	"io"
 	"net"
 	"strings"
@@ -40,7 +39,7 @@ func TestPipelineMayBeginWithAuth(t *testing.T) {
 		near, far := net.Pipe()
 		defer near.Close()
 		arrived := pack("AUTH", "secret") + sets(4) + strings.Repeat(pack("GET", "key0"), 10)
-		conn := &connection{server: s, raw: &duplex{Conn: far, backlog: *bytes.NewBufferString(arrived)}}
+		conn := &connection{server: s, raw: &duplex{Conn: far, backlog: backlogOf(arrived)}}
 		conn.socket = conn.raw
 		conn.in, conn.out = bufio.NewReaderSize(conn, bufferSize), bufio.NewWriterSize(conn.raw, bufferSize)
 		go func() {

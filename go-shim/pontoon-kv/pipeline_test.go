@@ -72,12 +72,18 @@ func TestPipelineIsExecutedAsFarAsItHasArrived(t *testing.T) {
 	}
 }
 
-// receivePipeline serves input that has completely arrived, and returns the replies.
+// backlogOf returns a backlog that has the input.
+func backlogOf(input string) (b backlog) {
+	b.fill(strings.NewReader(input), len(input))
+	return b
+}
+
+// receivePipeline serves input that has completely arrived, in parts of bufferSize as with TLS. It returns the replies.
 func receivePipeline(s *server, input string) string {
 	near, far := net.Pipe()
 	near.Close()
 	var replies strings.Builder
-	c := &connection{server: s, raw: &duplex{Conn: far, backlog: *bytes.NewBufferString(input)}, isAuthenticated: true}
+	c := &connection{server: s, raw: &duplex{Conn: far, backlog: backlogOf(input)}, isAuthenticated: true}
 	c.socket = c.raw
 	c.in, c.out = bufio.NewReaderSize(c, bufferSize), bufio.NewWriter(&replies)
 	for args, err := c.command(); err == nil; args, err = c.command() {
@@ -86,13 +92,36 @@ func receivePipeline(s *server, input string) string {
 	return replies.String()
 }
 
-func TestPipelineExceedsTheMemoryLimitByAtMostOneBuffer(t *testing.T) {
+// arrivedConn is a connection whose input has completely arrived.
+type arrivedConn struct {
+	net.Conn // a closed one, for the other methods
+	in       io.Reader
+	out      io.Writer
+}
+
+func (c arrivedConn) Read(b []byte) (int, error)  { return c.in.Read(b) }
+func (c arrivedConn) Write(b []byte) (int, error) { return c.out.Write(b) }
+
+func serveArrived(s *server, in io.Reader, out io.Writer) {
+	near, far := net.Pipe()
+	near.Close()
+	s.serve(arrivedConn{far, in, out}, nil)
+}
+
+// servePipeline is receivePipeline for a client without TLS, whose parts grow to partBytes.
+func servePipeline(s *server, input string) string {
+	var replies strings.Builder
+	serveArrived(s, strings.NewReader(input), &replies)
+	return replies.String()
+}
+
+func TestPipelineExceedsTheMemoryLimitByAtMostOnePart(t *testing.T) {
 	for _, limit := range []int64{testMemoryLimit, 3 << 20} {
 		simulateServers(t, 1, 0, func(c simulated) {
 			s, count := c.servers[c.Leader()], int(limit+1<<20)/(4<<10)
 			s.maxMemory = limit
-			replies := receivePipeline(s, sets(count))
-			if excess := s.db.size.Load() - limit; excess < 0 || excess > bufferSize {
+			replies := servePipeline(s, sets(count))
+			if excess := s.db.size.Load() - limit; excess < 0 || excess > partBytes {
 				c.Errorf("the size differs from the limit of %d by %d", limit, excess)
 			}
 			if got := strings.Count(replies, "+OK") + strings.Count(replies, oom); got != count {

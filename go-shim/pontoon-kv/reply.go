@@ -12,13 +12,17 @@ import (
 
 // reply is a reply before it is encoded as RESP2 or RESP3. It refers to values instead of copying them.
 type reply struct {
-	kind   byte // the RESP3 type, or nullArray
+	kind   byte // the RESP3 type, or one of the kinds below
 	number int64
 	data   []byte
 	items  []reply
 }
 
-const nullArray = 'n'
+const (
+	nullArray    = 'n'
+	encodedArray = 'e' // data is an array in RESP2, which takes far less memory than its items
+	alreadySent  = 's' // the command has written its reply itself
+)
 
 var (
 	replyOK   = status("OK")
@@ -58,6 +62,9 @@ func (r reply) write(w *bufio.Writer, resp3 bool) {
 		w.Write(append(strconv.AppendInt(append(w.AvailableBuffer(), kind), n, 10), '\r', '\n'))
 	}
 	switch r.kind {
+	case alreadySent:
+	case encodedArray:
+		parseReply(r.data).write(w, resp3)
 	case ':':
 		header(':', r.number)
 	case '_', nullArray:
@@ -109,6 +116,14 @@ func (r reply) resp2() []byte {
 	r.write(w, false)
 	w.Flush()
 	return encoded.Bytes()
+}
+
+// sharedReply is parseReply for a reply that many commands may return. It allocates nothing.
+func sharedReply(encoded []byte) reply {
+	if bytes.HasPrefix(encoded, []byte("*")) {
+		return reply{kind: encodedArray, data: encoded}
+	}
+	return parseReply(encoded)
 }
 
 // parseReply is the inverse of resp2.

@@ -47,7 +47,7 @@ func startThrottled(c *rafttest.Cluster, storage throttledStorage, configure fun
 	return s
 }
 
-// The timeout applies to each part of a pipeline, and not to the whole.
+// The timeout applies to each part of a pipeline, and not to the whole. These parts have bufferSize.
 func TestPipelinesDoNotTimeOutOnASlowDisk(t *testing.T) {
 	for _, load := range []struct {
 		name                    string
@@ -76,6 +76,39 @@ func TestPipelinesDoNotTimeOutOnASlowDisk(t *testing.T) {
 					c.Errorf("%d of %d writes succeeded", succeeded, sent)
 				}
 			})
+		})
+	}
+}
+
+func TestLongPipelineSharesSyncs(t *testing.T) {
+	rafttest.Run(t, 1, func(c *rafttest.Cluster) {
+		s, pipeline := startThrottled(c, throttledStorage{perSync: time.Second}, func(*raft.Config) {}), sets(256)
+		began := time.Now()
+		succeeded := strings.Count(servePipeline(s, pipeline), "+OK")
+		syncs, fewest := int(time.Since(began)/time.Second), len(pipeline)/partBytes
+		if succeeded != 256 || syncs < fewest || syncs > fewest+fewest/4 {
+			c.Errorf("%d writes succeeded with %d syncs, and the pipeline has %d parts", succeeded, syncs, fewest)
+		}
+	})
+}
+
+// The manual's limit: within the timeout, the disk must write one part of each pipeline.
+func TestGrownPartsDoNotTimeOutOnASlowDisk(t *testing.T) {
+	for _, load := range []struct{ clients, bytesPerSecond int }{{1, 8 << 10}, {9, 64 << 10}, {16, 256 << 10}, {36, 256 << 10}} {
+		rafttest.Run(t, 1, func(c *rafttest.Cluster) {
+			const count = 60
+			disk := throttledStorage{perByte: time.Second / time.Duration(load.bytesPerSecond)}
+			s, replies := startThrottled(c, disk, func(*raft.Config) {}), make(chan string)
+			for range load.clients {
+				go func() { replies <- servePipeline(s, sets(count)) }()
+			}
+			succeeded := 0
+			for range load.clients {
+				succeeded += strings.Count(<-replies, "+OK")
+			}
+			if succeeded != load.clients*count {
+				c.Errorf("%+v: %d of %d writes succeeded", load, succeeded, load.clients*count)
+			}
 		})
 	}
 }

@@ -1,5 +1,7 @@
 package main
 
+import "slices"
+
 // watch is the state of a connection's WATCH. It is guarded by database.mu and is not replicated:
 // the leader checks it before it proposes the transaction.
 type watch struct {
@@ -14,13 +16,12 @@ func (d *database) watch(w *watch, keys [][]byte) {
 	defer d.mu.Unlock()
 	for _, key := range keys {
 		watches := d.watches[string(key)]
-		if watches == nil {
-			watches = map[*watch]bool{}
-			d.watches[string(key)] = watches
-		} else if watches[w] {
+		if slices.Contains(watches, w) {
 			continue
 		}
-		watches[w], w.keys, w.bytes = true, append(w.keys, key), w.bytes+len(key)+argumentOverhead
+		d.watches[string(key)] = append(watches, w)
+		w.keys = append(w.keys, key)
+		w.bytes += len(key) + argumentOverhead
 		v, _ := d.get(key)
 		w.expires = earlierExpiry(w.expires, v.expires)
 	}
@@ -41,7 +42,9 @@ func (d *database) unwatch(w *watch) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, key := range w.keys {
-		if delete(d.watches[string(key)], w); len(d.watches[string(key)]) == 0 {
+		if others := slices.DeleteFunc(d.watches[string(key)], func(other *watch) bool { return other == w }); len(others) > 0 {
+			d.watches[string(key)] = others
+		} else {
 			delete(d.watches, string(key))
 		}
 	}
@@ -50,7 +53,7 @@ func (d *database) unwatch(w *watch) {
 
 // touch marks the watches of a key. The caller holds the lock.
 func (d *database) touch(key []byte) {
-	for w := range d.watches[string(key)] {
+	for _, w := range d.watches[string(key)] {
 		w.isDirty = true
 	}
 }
