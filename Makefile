@@ -136,8 +136,9 @@ soak: build ## alternate new simulator seeds and lab suites for HOURS=8 (or 0.5)
 	@$(CARGO) build --release --quiet --target-dir target -p pontoon-sim
 	@rust/sim/soak.sh "$(or $(HOURS),8)" target/release/pontoon-sim "$(LABRUN)" "$(CURDIR)" target/soak.txt
 
-fuzz: tools ## fuzz the C ABI and every decoder, by coverage: about a minute, or EXECS=n per target; ASAN=1 with AddressSanitizer
+fuzz: shimlib ## fuzz the C ABI and every decoder in Rust and Go, by coverage: some minutes, or EXECS=n per target; ASAN=1 with AddressSanitizer for Rust
 	@CARGO="$(CARGO)" EXECS="$(EXECS)" ASAN="$(ASAN)" rust/fuzz/fuzz.sh
+	@EXECS="$(EXECS)" .ci/fuzz-go
 
 sanitize: tools ## ThreadSanitizer over the C programs with threads, and AddressSanitizer over all of them and the fuzzer's corpus
 	@CARGO="$(CARGO)" EXECS="$(EXECS)" rust/fuzz/sanitize.sh

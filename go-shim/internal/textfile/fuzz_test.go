@@ -1,0 +1,28 @@
+package textfile
+
+import (
+	"bytes"
+	"encoding/pem"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func FuzzRead(f *testing.F) {
+	f.Add([]byte("\xef\xbb\xbfsecret\r\n\x1a"))
+	f.Add([]byte("\xff\xfes\x00\x3d\xd8\n\x00"))
+	f.Add([]byte("  -----BEGIN CERTIFICATE-----\rMAA=\r-----END CERTIFICATE----------BEGIN KEY-----\n"))
+	path := filepath.Join(f.TempDir(), "file")
+	f.Fuzz(func(t *testing.T, content []byte) {
+		if err := os.WriteFile(path, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if text, raw, err := Read(path); err != nil || !bytes.Equal(raw, content) || len(text) > 2*len(content) {
+			t.Errorf("got %q from %q: %v", text, raw, err)
+		}
+		clean, err := ReadPEM(path)
+		if block, _ := pem.Decode(clean); (block != nil) != (err == nil) {
+			t.Errorf("got the PEM %q: %v", clean, err)
+		}
+	})
+}
