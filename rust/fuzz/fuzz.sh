@@ -16,7 +16,7 @@ RUSTFLAGS="$flags --cfg fuzzing -Cpasses=sancov-module -Cllvm-args=-sanitizer-co
   -Cllvm-args=-sanitizer-coverage-trace-compares" \
   "${CARGO:-cargo}" build --release --quiet --locked --manifest-path rust/fuzz/Cargo.toml --target "$host" --target-dir $out
 
-for run in message=500000 state=50000 calls=50000 threads=20000 cluster=10000; do
+for run in message=500000 state=50000 calls=50000 threads=20000 cluster=10000 store=20000; do
   target=${run%=*} execs=${EXECS:-${run#*=}}
   log=$out/$target.log failed=$out/failed found=$out/corpus/$target seeds=$out/kept/$target
   rm -rf "$seeds" && mkdir -p "$failed" "$found" "$seeds"

@@ -52,6 +52,7 @@ replays! {
     calls_of_the_corpus 2
     threads_of_the_corpus 3
     clusters_of_the_corpus 4
+    stores_of_the_corpus 5
 }
 
 #[test]

@@ -8,6 +8,7 @@
 //!   from one thread (with the exact expected status) and from two
 //! - [`cluster`]: three servers, checked for Raft's safety properties; the input
 //!   controls their network, disks and crashes
+//! - [`store()`]: the files of the durable log, with wrong fields behind valid checksums
 
 mod calls;
 mod cluster;
@@ -20,25 +21,29 @@ mod drain;
 mod host;
 mod input;
 mod lifecycle;
+mod memory_folder;
 mod model;
 mod outputs;
+mod store;
 
 pub use calls::{calls, threads};
 pub use cluster::cluster;
 pub use decode::{message, state};
 #[cfg(test)]
 pub(crate) use input::Input;
+pub use store::store;
 
 /// A target by its name.
 pub type Target = (&'static str, fn(&[u8]));
 
 /// All of them.
-pub const TARGETS: [Target; 5] = [
+pub const TARGETS: [Target; 6] = [
     ("message", message),
     ("state", state),
     ("calls", calls),
     ("threads", threads),
     ("cluster", cluster),
+    ("store", store),
 ];
 
 /// What a node may say when it ends over messages that no correct server sends.
