@@ -70,6 +70,9 @@ impl Caller<'_> {
         }
         if disk.whole.is_none() {
             let mut accepted = Disk::default();
+            if stored.entries_len == 0 {
+                stored.entries = std::ptr::null(); // as in the library's views; a caller may pass any pointer
+            }
             // SAFETY: the view leads into the old one.
             unsafe { accepted.save(&stored) };
             disk = accepted;
