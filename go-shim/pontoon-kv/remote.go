@@ -78,8 +78,10 @@ func openRemote(limit time.Duration, at string, secure *tls.Config) (*remote, er
 	if secure == nil {
 		return r, nil
 	}
-	secure = secure.Clone()
-	secure.ServerName, _ = address.Split(at)
+	if secure.ServerName == "" {
+		secure = secure.Clone()
+		secure.ServerName, _ = address.Split(at)
+	}
 	client := tls.Client(conn, secure)
 	r.conn.Conn = client
 	conn.SetDeadline(time.Now().Add(limit))
