@@ -43,9 +43,11 @@ func (r *remote) recognize(firstReply, limit time.Duration) error {
 	var text strings.Builder
 	r.conn.expect(firstReply, limit)
 	err := r.exchange(&text, identityMax, []string{"PROBE"})
+	identity, isIdentity := parseProbe(text.String())
 	early, mayBeEarly := earlyReleases[rejectionIn(err)]
 	switch {
-	case err == nil && r.identity.parse(text.String()):
+	case err == nil && isIdentity:
+		r.identity = identity
 		return nil
 	case clientLimitReply.MatchString(rejectionIn(err)):
 		return err
@@ -70,8 +72,8 @@ func (r *remote) recognize(firstReply, limit time.Duration) error {
 	return fmt.Errorf("%w at %s, which must be a server's -clients address (%s)", errOtherProgram, r.at, evidence)
 }
 
-// parse reads a reply to PROBE, and reports whether it is one.
-func (p *probed) parse(text string) bool {
+// parseProbe reads a reply to PROBE, and reports whether it is one.
+func parseProbe(text string) (p probed, ok bool) {
 	_, err := fmt.Sscanf(text, "%d %x %d", &p.server, &p.cluster, &p.wall)
-	return err == nil && probeReply.MatchString(text)
+	return p, err == nil && probeReply.MatchString(text)
 }
