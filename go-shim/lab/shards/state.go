@@ -228,6 +228,8 @@ func (s *state) restore(b []byte) error {
 		restored.holder[n] = r.Int()
 		if r.Int() == 1 {
 			restored.shards[n] = readShard(&r)
+		} else if restored.holder[n] == s.gid && !restored.coming(n) {
+			r.Bad = true // the group would have to hand over a shard that it lacks
 		}
 	}
 	for len(r.B) > 0 {

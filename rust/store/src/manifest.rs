@@ -3,7 +3,7 @@
 use crate::error::Error;
 use crate::files::{File, Folder};
 use crate::format::Format;
-use crate::record::Home;
+use crate::record::{Home, INDEX_MAX};
 use crate::{rules, segment_names};
 
 pub(crate) const NAME: &str = "manifest";
@@ -85,12 +85,20 @@ impl Manifest {
         let (segments, rest) = segments.as_chunks::<3>();
         let segment = |&[first, file, bytes]: &[u64; 3]| SegmentAt { first, file, bytes };
         let is_sound = bytes.len().is_multiple_of(8) && rest.is_empty() && *count == segments.len() as u64;
-        Ok(is_sound.then(|| Manifest {
+        let manifest = is_sound.then(|| Manifest {
             format,
             id: *id,
             durable: *durable,
             segments: segments.iter().map(segment).collect(),
-        }))
+        });
+        Ok(manifest.filter(Manifest::has_possible_numbers))
+    }
+
+    /// Whether a store can have written these numbers. Others would overflow, or hide a segment from a search.
+    fn has_possible_numbers(&self) -> bool {
+        let is_possible = |segment: &SegmentAt| (1..=INDEX_MAX).contains(&segment.first) && segment.file <= INDEX_MAX;
+        let is_ordered = self.segments.is_sorted_by_key(|segment| segment.first);
+        self.durable <= INDEX_MAX && is_ordered && self.segments.iter().all(is_possible)
     }
 
     /// Where the records of `segment` are valid.

@@ -79,7 +79,13 @@ func (m moody) GobEncode() ([]byte, error) {
 	return []byte{byte(m.mood)}, nil
 }
 
-func (m *moody) GobDecode(b []byte) error { m.mood = int(b[0]); return nil }
+func (m *moody) GobDecode(b []byte) error {
+	if len(b) == 0 {
+		return errors.New("no mood")
+	}
+	m.mood = int(b[0])
+	return nil
+}
 
 func init() {
 	for _, value := range []interface{}{
