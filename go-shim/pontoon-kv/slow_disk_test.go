@@ -92,9 +92,9 @@ func TestLongPipelineSharesSyncs(t *testing.T) {
 	})
 }
 
-// The manual's limit: within the timeout, the disk must write one part of each pipeline.
+// With 60 clients, the disk could not write a grown part of each pipeline within the timeout.
 func TestGrownPartsDoNotTimeOutOnASlowDisk(t *testing.T) {
-	for _, load := range []struct{ clients, bytesPerSecond int }{{1, 8 << 10}, {9, 64 << 10}, {16, 256 << 10}, {36, 256 << 10}} {
+	for _, load := range []struct{ clients, bytesPerSecond int }{{1, 8 << 10}, {9, 64 << 10}, {16, 256 << 10}, {36, 256 << 10}, {60, 256 << 10}} {
 		rafttest.Run(t, 1, func(c *rafttest.Cluster) {
 			const count = 60
 			disk := throttledStorage{perByte: time.Second / time.Duration(load.bytesPerSecond)}
