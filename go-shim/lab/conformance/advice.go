@@ -109,20 +109,27 @@ func voteAfterSteppingDown(c *rig.Cluster) {
 		"%v won term %d with the vote of %v, which had already voted for itself in that term.", voter, term, loser)
 }
 
+// replyDelay is how long the network holds a slow reply.
+const replyDelay = 2 * time.Second
+
 func slowReply(c *rig.Cluster) {
-	const delay = 2 * time.Second
 	elected(c, c.Servers...)
 	leader, followers := steady(c, c.Servers...)
-	slow, term := followers[0], leader.Term
-	c.Test("One reply of %v to the leader, %v, is delayed for %v. The requests of %[1]v are lost.", slow, leader, delay)
+	slow := followers[0]
+	c.Test("One reply of %v to the leader, %v, is delayed for %v. The requests of %[1]v are lost.", slow, leader, replyDelay)
 	c.Connect(leader, followers[1])
 	c.Link(leader, slow, rig.Pass, rig.Hold)
 	c.Require(c.Within(time.Second, func() bool { return len(c.Held(leader, slow)) > 0 }), noHeartbeat)
+	expectHeartbeat(c, leader, slow)
+}
+
+// expectHeartbeat expects a further request of a leader, while the network keeps holding its earlier calls.
+func expectHeartbeat(c *rig.Cluster, leader, slow *rig.Server) {
+	term, before := leader.Term, len(c.Requests(leader, slow))
 	c.Link(leader, slow, rig.Pass, rig.Pass)
-	before := len(c.Requests(leader, slow))
-	hasSent := c.Within(delay, func() bool { return len(c.Requests(leader, slow)) > before })
+	hasSent := c.Within(replyDelay, func() bool { return len(c.Requests(leader, slow)) > before })
 	c.Require(leader.Leads && leader.Term == term, leaderChanged)
-	c.Expect(hasSent, "%v sent %v no request for %v, while it waited for one reply.", leader, slow, delay)
+	c.Expect(hasSent, "%v sent %v no request for %v, while it waited for one reply.", leader, slow, replyDelay)
 }
 
 func idleRequests(c *rig.Cluster) {
@@ -232,19 +239,26 @@ func heartbeatSize(c *rig.Cluster) {
 }
 
 func longConflict(c *rig.Cluster) {
-	const entries = 60
-	f := forked(c, entries, entries)
-	c.Step("%v is elected by %v.", f.voter, f.deposed)
-	appoint(c, rig.VotesOnly, f.voter, f.deposed)
-	c.Test("%v starts a command, and repairs the %d conflicting entries of %v.", f.voter, entries, f.deposed)
-	c.Connect(f.voter, f.deposed)
-	before, term := len(c.Requests(f.voter, f.deposed)), f.voter.Term
-	cmd := start(c, f.voter, 1)[0]
-	requests := func() int { return len(c.Requests(f.voter, f.deposed)) - before }
-	c.Within(timerLimit, func() bool { return f.voter.Has(cmd) || requests() >= entries-10 })
-	c.Require(f.voter.Term == term, leaderChanged)
-	c.Expect(f.voter.Has(cmd), "%v sent %d requests to %v, and had still not replaced its %d conflicting entries.",
-		f.voter, requests(), f.deposed, entries)
+	f := forked(c, longRepair, longRepair)
+	expectQuickRepair(c, f.voter, f.deposed, "conflicting")
+}
+
+// longRepair is the number of entries over which a leader has to back up.
+const longRepair = 60
+
+// expectQuickRepair elects a leader, and counts its requests to a follower whose entries are conflicting or missing.
+func expectQuickRepair(c *rig.Cluster, leader, follower *rig.Server, defect string) {
+	c.Step("%v is elected by %v.", leader, follower)
+	appoint(c, rig.VotesOnly, leader, follower)
+	c.Test("%v starts a command, and repairs the %d %s entries of %v.", leader, longRepair, defect, follower)
+	c.Connect(leader, follower)
+	before, term := len(c.Requests(leader, follower)), leader.Term
+	cmd := start(c, leader, 1)[0]
+	requests := func() int { return len(c.Requests(leader, follower)) - before }
+	c.Within(timerLimit, func() bool { return leader.Has(cmd) || requests() >= longRepair-10 })
+	c.Require(leader.Term == term, leaderChanged)
+	c.Expect(leader.Has(cmd), "%v sent %d requests to %v, and had still not replaced its %d %s entries.",
+		leader, requests(), follower, longRepair, defect)
 }
 
 func idleCatchUp(c *rig.Cluster) {

@@ -42,7 +42,7 @@ func rivals(c *rig.Cluster, between rig.Action) (a, b, voter *rig.Server) {
 		c.Link(b, a, between, rig.Pass)
 		c.Require(c.Within(timerLimit, func() bool { return ask() && a.Term > initial }), noRivals)
 	}
-	c.Require(!a.Leads && !b.Leads, "a server led without votes")
+	requireNoLeader(c, a, b)
 	return a, b, voter
 }
 
@@ -79,15 +79,20 @@ func campaigns(c *rig.Cluster, s, helper *rig.Server) {
 			c.Boot(helper)
 		}
 		c.Link(s, helper, rig.Hold, rig.Pass)
-		c.Require(c.Within(timerLimit, func() bool {
+		wasLeader := s.Leads
+		c.Within(timerLimit, func() bool {
 			c.Release(slices.DeleteFunc(c.Held(s, helper), func(r *rig.Request) bool { return r.Term > term })...)
 			return raised()
-		}), "a server that timed out did not raise its term")
+		})
+		if !wasLeader && ledTerm(s) == term {
+			breaks(c, startsElections, "%v started no new election for %v, and then won its old term, %d.", s, timerLimit/2, term)
+		}
+		c.Require(raised(), "a server that timed out did not raise its term")
 		c.Link(s, helper, rig.Drop, rig.Drop)
 		c.Lose(c.Held(s, helper)...)
 	}
 	c.Sleep(instant)
-	c.Require(!s.Leads, "a server led without votes")
+	requireNoLeader(c, s)
 }
 
 // voteRequest returns the request with which a candidate began its latest election.

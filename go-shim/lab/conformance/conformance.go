@@ -98,6 +98,17 @@ var laterSweeps = slices.Concat(
 var lastSingles = slices.Concat(
 	in(Elections, []experiment{{"slow-reply", sendsWithoutReply, 3, slowReply}}),
 	in(Log, []experiment{{"rejection-after-commit", rejectionKeepsLog, 5, rejectionAfterCommit}}),
+	in(Elections, []experiment{
+		{"denied-rival", timerResets, 3, deniedRival},
+		{"vote-before-lock", rechecksTimeout, 3, requestVote.beforeLock},
+	}),
+	in(Log, []experiment{
+		{"outdated-candidate-term", stepsDown, 3, outdatedCandidateTerm},
+		{"rejected-heartbeats", timerRestarts, 3, rejectedHeartbeats},
+		{"slow-reply-to-entries", sendsWithoutReply, 3, slowReplyToEntries},
+		{"long-gap", backsUpQuickly, 3, longGap},
+	}),
+	in(Snapshots, []experiment{{"slow-reply-to-snapshot", sendsWithoutReply, 3, slowReplyToSnapshot}}),
 )
 
 // IsSweep reports whether the scenario is a part of a sweep. Those are long, so they also meet bugs of other rules.

@@ -104,7 +104,7 @@ func firstElection(n int) func(*rig.Cluster) {
 func steady(c *rig.Cluster, servers ...*rig.Server) (leader *rig.Server, followers []*rig.Server) {
 	c.Connect(servers...)
 	c.Sleep(time.Second)
-	c.Require(elects(c, servers...), "no leader was elected")
+	requireLeader(c, servers...)
 	leader = leaderOf(servers...)
 	return leader, without(servers, leader)
 }
@@ -159,7 +159,7 @@ func idleLeader(c *rig.Cluster) {
 	c.Step("All servers start.")
 	c.Connect(c.Servers...)
 	c.Boot(c.Servers...)
-	c.Require(elects(c, c.Servers...), "no leader was elected")
+	requireLeader(c, c.Servers...)
 	leader, followers := steady(c, c.Servers...)
 	c.Test("%v leads term %d, and no message is lost.", leader, leader.Term)
 	expectStableLeader(c, leader, followers...)
@@ -237,7 +237,7 @@ func demoted(c *rig.Cluster) (former, follower *rig.Server) {
 	former, leader, follower := replaced(c)
 	c.Step("%v receives the heartbeats of the new leader, %v.", former, leader)
 	c.Link(leader, former, rig.Pass, rig.Pass)
-	c.Require(c.Within(time.Second, func() bool { return !former.Leads }), "the old leader did not step down")
+	requireTerm(c, leader, former, func() bool { return !former.Leads }, "the old leader did not step down")
 	c.Sleep(heartbeat)
 	return former, follower
 }

@@ -74,7 +74,7 @@ func installFromInstaller(c *rig.Cluster) {
 	snapshot(c, commit(c, leader, 3, first...), first...)
 	c.Step("%v starts and catches up, and is then elected.", installer)
 	c.Boot(installer)
-	c.Require(agree(c, c.Servers[:4]...), "a follower did not catch up")
+	requireAgreement(c, c.Servers[:4]...)
 	appoint(c, rig.Pass, installer, voters...)
 	c.Test("%v starts with an empty log. All servers but %v are connected, and are given a new command.", empty, leader)
 	c.Boot(empty)
@@ -83,10 +83,10 @@ func installFromInstaller(c *rig.Cluster) {
 
 func installFromRestarted(c *rig.Cluster) {
 	leader, follower, empty, index := compacted(c, 1)
-	c.Require(leader.SavedSnapshot() == index && follower.SavedSnapshot() == index, "a snapshot was not saved")
+	requireSaved(c, index, leader, follower)
 	c.Step("%v and %v crash and restart, and commit another command.", leader, follower)
 	c.Restart(leader, follower)
-	c.Require(agree(c, leader, follower), "a command of the set-up was not applied")
+	requireAgreement(c, leader, follower)
 	c.Test("%v starts with an empty log, and the cluster is given a new command.", empty)
 	c.Boot(empty)
 	expectAgreement(c, c.Servers...)
@@ -94,7 +94,7 @@ func installFromRestarted(c *rig.Cluster) {
 
 func crashAtInstall(c *rig.Cluster) {
 	leader, _, empty, index := compacted(c, 0)
-	c.Require(leader.SavedSnapshot() == index, "a snapshot was not saved")
+	requireSaved(c, index, leader)
 	c.Link(leader, empty, rig.Pass, rig.Pass)
 	if c.Lab.CondInstall { // these labs have Raft wait for the service, after its reply
 		c.Test("%v starts with an empty log, and crashes after its service has received the snapshot.", empty)
@@ -145,7 +145,7 @@ func entriesAfterConflictingSnapshot(c *rig.Cluster) {
 
 	c.Test("%v receives the snapshot of %v. It ends at index %d, where %[1]v has a stale entry of term %[4]d.", f.deposed, f.leader, index, marked.Term)
 	c.Link(f.leader, f.deposed, rig.Pass, rig.Pass)
-	c.Require(c.Within(commitLimit, func() bool { return f.deposed.Installed == index }), "no snapshot was installed")
+	requireCatchUp(c, f.leader, f.deposed, func() bool { return f.deposed.Installed == index }, "no snapshot was installed")
 	if c.Within(2*heartbeat, func() bool { return !isSaved() }) {
 		return
 	}
@@ -177,7 +177,7 @@ func entriesAfterMatchingSnapshot(c *rig.Cluster) {
 	c.Step("The reply of %v arrives, and %v commits the first command.", helper, leader)
 	c.IsolateAll()
 	c.Release(c.Held(leader, helper)...)
-	c.Require(applies(c, first, leader), "a command of the set-up was not applied")
+	requireApplied(c, leader, first, leader)
 	snapshot(c, first.Index, leader)
 
 	c.Test("The requests of %v reach %v for a moment. Then the delayed replies of %[2]v arrive.", leader, follower)
@@ -195,7 +195,7 @@ func outdatedInstall(newerSnapshot bool) func(*rig.Cluster) {
 		c.Step("%v is isolated. %v starts, installs the snapshot, and commits three more commands with %v.", other, follower, leader)
 		c.Connect(leader, follower)
 		c.Boot(follower)
-		c.Require(c.Within(commitLimit, func() bool { return follower.Installed == index }), "no snapshot was installed")
+		requireCatchUp(c, leader, follower, func() bool { return follower.Installed == index }, "no snapshot was installed")
 		outdated := c.Requests(leader, follower)
 		last := commit(c, leader, 3, leader, follower)
 		if newerSnapshot {

@@ -74,7 +74,7 @@ func outdatedAppendUncommitted(c *rig.Cluster) {
 	c.Expose("%v starts. %v commits the commands, which three of five servers have acknowledged.", late, leader)
 	c.Connect(leader, late)
 	c.Boot(late)
-	c.Require(applies(c, last, leader), "a command of the set-up was not applied")
+	requireApplied(c, leader, last, leader)
 	c.Boot(empty)
 	expose(c, follower, isolated, empty)
 }
@@ -89,7 +89,7 @@ func lateAck(c *rig.Cluster) {
 	c.Step("%v is isolated, and appends three more commands.", leader)
 	c.IsolateAll()
 	unsent := start(c, leader, 3)
-	c.Require(firstApplied(unsent) == nil, "an isolated leader committed a command")
+	requireUncommitted(c, unsent...)
 	replies := delayed(c, leader, follower)
 	c.Test("The reply arrives.")
 	c.Release(replies...)
@@ -137,7 +137,7 @@ func ackOfEarlierTerm(reply rig.Action, delayed string) func(*rig.Cluster) {
 		c.Step("%v is elected, and commits a command that replaces the commands of %v.", second, leader)
 		c.Link(second, leader, rig.Pass, rig.Pass)
 		commit(c, second, 1, second, leader, voters[0], voters[1])
-		c.Require(firstApplied(stale) == nil, "a leader committed a command without a majority")
+		requireUncommitted(c, stale...)
 
 		c.Step("%v is elected again.", leader)
 		appoint(c, rig.Pass, leader, voters...)

@@ -90,8 +90,6 @@ func (kind rpcKind) lostRequest(c *rig.Cluster, leader, to *rig.Server) (r *rig.
 		r = lostSnapshot(c, leader, to)
 	}
 	c.Require(leader.Leads && r.Term == leader.Term, leaderChanged)
-	// A request that was delayed before Call can be of an earlier term than its sender.
-	sent, known := r.TermField()
-	c.Require(!known || sent == r.Term, "a request did not carry its sender's term")
+	c.Require(carriesItsTerm(r), "a request did not carry its sender's term")
 	return r
 }

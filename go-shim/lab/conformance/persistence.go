@@ -47,7 +47,7 @@ func termFromHeartbeat(c *rig.Cluster) {
 	c.Step("%v starts, and replies to heartbeats of %v in term %d.", late, leader, term)
 	c.Link(leader, late, rig.Pass, rig.Pass)
 	c.Boot(late)
-	c.Require(c.Within(time.Second, func() bool { return late.Term == term }), "a follower did not adopt its leader's term")
+	requireTerm(c, leader, late, func() bool { return late.Term == term }, "a follower did not adopt its leader's term")
 	c.Require(heardFrom(c, leader, late) && late.Term == term, leaderChanged)
 	expectTermKept(c, late)
 }
@@ -60,7 +60,11 @@ func termFromDeniedVote(c *rig.Cluster) {
 	before := current.Term
 	c.Repeat(voteRequest(c, behind, current))
 	c.Refresh(current)
-	c.Require(current.Term > before+1, "a server did not adopt a higher term")
+	if current.Term <= before+1 { // it may still believe in its leader
+		r := outdatedRequest(c, behind, current)
+		c.Step("%v receives another vote request of %v.", current, behind)
+		requireCandidateAdopts(c, r, func() bool { return current.Term >= r.Term })
+	}
 	expectTermKept(c, current)
 }
 
@@ -90,7 +94,7 @@ func commitDespiteCrashes(c *rig.Cluster, leader, follower *rig.Server) {
 	follower.CrashAtReply = func(*rig.Request) bool { return true }
 	cmd := start(c, leader, 1)[0]
 	for replies := 0; !leader.Has(cmd); replies++ {
-		c.Require(replies < 50 && c.Within(time.Second, func() bool { return !follower.Up() || leader.Has(cmd) }), "a command of the set-up was not applied")
+		c.Require(replies < 50 && c.Within(time.Second, func() bool { return !follower.Up() || leader.Has(cmd) }), notApplied)
 		if !follower.Up() {
 			c.Within(instant, func() bool { return leader.Has(cmd) })
 			c.Boot(follower)

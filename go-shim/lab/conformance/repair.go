@@ -93,7 +93,7 @@ func entriesAfterConflict(c *rig.Cluster) {
 	c.Connect(leader, helper)
 	c.Link(leader, deposed, rig.Pass, rig.Pass)
 	commit(c, leader, 1, leader, deposed)
-	c.Require(firstApplied(stale) == nil, "an isolated leader committed a command")
+	requireUncommitted(c, stale...)
 	expose(c, deposed, others[1], others[2])
 	expectUncommitted(c, stale, "a conflict at an earlier index should have deleted it")
 }
@@ -115,7 +115,7 @@ func rejectionAfterCommit(c *rig.Cluster) {
 	c.IsolateAll()
 	start(c, leader, 1)
 	c.Link(leader, follower, rig.Pass, rig.Pass)
-	c.Require(applies(c, first, leader), "a command of the set-up was not applied")
+	requireApplied(c, leader, first, leader)
 
 	c.Step("%v is elected, and replaces the second command on %v. Then %[2]v is elected again.", helper, leader)
 	appoint(c, rig.VotesOnly, helper, append([]*rig.Server{leader}, others...)...)
@@ -145,7 +145,7 @@ func commitBeyondRequest(c *rig.Cluster) {
 	c.Sleep(heartbeat)
 	c.Test("The requests of %v reach %v, with a commit index that covers its stale entries.", f.leader, f.deposed)
 	c.Link(f.leader, f.deposed, rig.Pass, rig.Pass)
-	c.Require(c.Within(commitLimit, func() bool { return f.deposed.Applied >= f.leader.Applied }), "a follower did not catch up")
+	requireCatchUp(c, f.leader, f.deposed, func() bool { return f.deposed.Applied >= f.leader.Applied }, "a follower did not catch up")
 }
 
 func ackBeyondRequest(c *rig.Cluster) {
@@ -156,7 +156,7 @@ func ackBeyondRequest(c *rig.Cluster) {
 	c.Sleep(heartbeat)
 	c.Test("%v reaches only %v, until it has committed those commands.", f.leader, f.deposed)
 	c.Link(f.leader, f.deposed, rig.Pass, rig.Pass)
-	c.Require(applies(c, last, f.leader), "a command of the set-up was not applied")
+	requireApplied(c, f.leader, last, f.leader)
 	expose(c, f.deposed, f.voter)
 }
 
@@ -175,7 +175,7 @@ func ackOfHeartbeat(c *rig.Cluster) {
 	c.IsolateAll()
 	unsent := start(c, f.leader, 3)
 	c.Sleep(instant)
-	c.Require(firstApplied(unsent) == nil, "an isolated leader committed a command")
+	requireUncommitted(c, unsent...)
 	replies := delayed(c, f.leader, f.deposed)
 	c.Test("The reply arrives.")
 	c.Release(replies...)

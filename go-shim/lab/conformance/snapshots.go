@@ -61,7 +61,7 @@ func snapshotSaved(c *rig.Cluster) {
 	for range 8 {
 		last = c.StartLarge(leader, 1000)
 	}
-	c.Require(applies(c, last, c.Servers...), "a command of the set-up was not applied")
+	requireApplied(c, leader, last, c.Servers...)
 	size := len(leader.SavedState())
 	c.Test("The services take a snapshot.")
 	snapshot(c, last.Index-1, c.Servers...)
@@ -124,9 +124,7 @@ func voterWithSnapshot(c *rig.Cluster) {
 // durableSnapshot is snapshot for a scenario that restarts the servers.
 func durableSnapshot(c *rig.Cluster, index int, servers ...*rig.Server) {
 	snapshot(c, index, servers...)
-	for _, s := range servers {
-		c.Require(c.Within(time.Second, func() bool { return s.SavedSnapshot() == index }), "a snapshot was not saved")
-	}
+	requireSaved(c, index, servers...)
 }
 
 func restartFromSnapshot(c *rig.Cluster) {

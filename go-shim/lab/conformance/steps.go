@@ -26,6 +26,7 @@ const (
 	needsTerms    = "a server that cannot win did not raise its term, as with PreVote"
 	noSnapshot    = "no snapshot was sent"
 	noHeartbeat   = "the leader sent no heartbeat"
+	notApplied    = "a command of the set-up was not applied"
 	noReply       = "no request was sent whose reply could be delayed"
 	steppedDown   = "an isolated leader stepped down, as with CheckQuorum"
 )
@@ -80,13 +81,15 @@ func elects(c *rig.Cluster, servers ...*rig.Server) bool {
 // settle connects only these servers, and waits for a leader that lasts.
 func settle(c *rig.Cluster, servers ...*rig.Server) (leader *rig.Server, followers []*rig.Server) {
 	c.Connect(servers...)
-	for range 8 {
-		c.Require(elects(c, servers...), "no leader was elected")
+	const attempts = 8
+	for range attempts {
+		requireLeader(c, servers...)
 		leader = leaderOf(servers...)
 		if !c.Within(heartbeat, func() bool { return !leads(leader, servers...) }) {
 			return leader, without(servers, leader)
 		}
 	}
+	stalls(c, heartbeats, "%s were connected, and elected %d leaders that each lasted less than %v.", names(servers...), attempts, heartbeat)
 	c.Require(false, "no leader lasted")
 	return nil, nil
 }
@@ -123,12 +126,21 @@ func appoint(c *rig.Cluster, requests rig.Action, candidate *rig.Server, voters 
 	c.Require(favor(c, electionLimit, requests, candidate, voters...), "the server that should lead was not elected")
 }
 
+// ledTerm returns the term that a server leads, or -1.
+func ledTerm(s *rig.Server) int {
+	if s.Leads {
+		return s.Term
+	}
+	return -1
+}
+
 // start has the leader append n commands.
 func start(c *rig.Cluster, leader *rig.Server, n int) []*rig.Command {
 	var commands []*rig.Command
 	for range n {
+		led := ledTerm(leader)
 		cmd := c.Start(leader)
-		c.Require(cmd.Accepted, "Start rejected a command on the leader")
+		requireAccepted(c, cmd, leader, led)
 		commands = append(commands, cmd)
 	}
 	return commands
@@ -145,7 +157,7 @@ func applies(c *rig.Cluster, cmd *rig.Command, servers ...*rig.Server) bool {
 // which the given servers have applied.
 func commit(c *rig.Cluster, leader *rig.Server, n int, servers ...*rig.Server) int {
 	last := start(c, leader, n)[n-1]
-	c.Require(applies(c, last, servers...), "a command of the set-up was not applied")
+	requireApplied(c, leader, last, servers...)
 	return last.Index
 }
 
@@ -180,10 +192,8 @@ func agree(c *rig.Cluster, servers ...*rig.Server) bool {
 		if !from.Up() {
 			panic("progress is expected of a server that is down")
 		}
-		for _, to := range c.Servers {
-			c.Lose(c.Held(from, to)...)
-		}
 	}
+	loseHeld(c, servers...)
 	for end := time.Now().Add(electionLimit); time.Now().Before(end) && elects(c, servers...); {
 		if cmd := c.Start(leaderOf(servers...)); !cmd.Accepted {
 			c.Sleep(heartbeat)

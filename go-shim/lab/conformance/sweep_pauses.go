@@ -21,7 +21,7 @@ var (
 )
 
 var (
-	electionPauses = []experiment{{"heartbeat-before-lock", rechecksTimeout, 3, heartbeatBeforeLock}}
+	electionPauses = []experiment{{"heartbeat-before-lock", rechecksTimeout, 3, appendEntries.beforeLock}}
 	logPauses      = []experiment{
 		{"deposed-before-lock", rechecksAfterLock, 3, deposedBeforeLock},
 		{"deposed-before-encoding", copiesArguments, 3, deposedBeforeEncoding},
@@ -126,7 +126,11 @@ func deposeDuring(c *rig.Cluster, pause *rig.Pause, old *rig.Server) (leader, vo
 
 // resume ends the pause of a deposed leader.
 func resume(c *rig.Cluster, pause *rig.Pause, old *rig.Server) {
-	c.Test("The goroutines of %v continue, and all servers are connected.", old)
+	if site := pause.HeldAt(); site != "" {
+		c.Test("The goroutines of %v continue with Lock at %s, and all servers are connected.", old, site)
+	} else {
+		c.Test("The goroutines of %v continue, and all servers are connected.", old)
+	}
 	c.Connect(c.Servers...)
 	pause.End()
 	c.Sleep(2 * instant)
@@ -191,12 +195,12 @@ func compactedBeforeLock(c *rig.Cluster) {
 	}
 }
 
-// heartbeatBeforeLock lets a server receive a heartbeat after its timeout, but before it has acted on that.
+// beforeLock lets a server receive a heartbeat or grant its vote after its timeout, but before it has acted on that.
 // The server starts empty for each site, and reaches no other server.
-func heartbeatBeforeLock(c *rig.Cluster) {
+func (kind rpcKind) beforeLock(c *rig.Cluster) {
 	s := c.Servers[0]
 	leader, _ := elected(c, c.Servers[1:]...)
-	beat := appendEntries.lostRequest(c, leader, s)
+	r := kind.lostRequest(c, leader, s)
 	c.Crash(c.Servers...)
 	c.Boot(s)
 	begin, watch := time.Now(), c.WatchLocks(s)
@@ -211,17 +215,18 @@ func heartbeatBeforeLock(c *rig.Cluster) {
 		c.Wipe(s)
 		c.Boot(s)
 		initial := s.Term
-		c.Test("%v starts alone. Its goroutines are held before Lock at %s, until it has received a heartbeat.", s, site)
+		c.Test("%v starts alone. Its goroutines are held before Lock at %s, until it has received a %s.", s, site, kind)
 		pause := c.PauseAtLock(s, site)
 		c.Within(2*timeout, func() bool { return pause.Held > 0 })
 		wasFollower := s.Term == initial
-		c.Repeat(beat)
+		granted, _ := c.Deliver(r).Granted()
 		c.Sleep(instant)
-		isFollowing := wasFollower && s.Term == beat.Term
+		resetsTimer := kind == appendEntries || granted
+		isFollowing := wasFollower && s.Term == r.Term && resetsTimer
 		pause.End()
 		if isFollowing && pause.Held > 0 {
-			c.Expect(!c.Within(instant, func() bool { return s.Term > beat.Term }),
-				"%v started an election right after a heartbeat, which had arrived while it waited for Lock at %s.", s, site)
+			c.Expect(!c.Within(instant, func() bool { return s.Term > r.Term }),
+				"%v started an election right after a %s, which had arrived while it waited for Lock at %s.", s, kind, site)
 		}
 	}
 }

@@ -97,7 +97,7 @@ func (d *delayedCalls) sweep() {
 	c.Step("%v is isolated, and times out.", s)
 	c.IsolateAll()
 	since := time.Now()
-	c.Require(c.Within(timerLimit, func() bool { return s.LastSent.After(since) }), "no server started an election")
+	requireTimeout(c, s, func() bool { return s.LastSent.After(since) })
 	c.Refresh(s)
 	d.arrive(oldAtCandidate, lower)
 
@@ -160,8 +160,7 @@ func higherTermVoteReply(c *rig.Cluster) {
 	c.Link(s, peer, rig.Pass, rig.Pass)
 	c.Boot(s)
 	isHandled := func(r *rig.Request) bool { return r.Handled }
-	wasHandled := c.Within(timerLimit, func() bool { return slices.ContainsFunc(c.Requests(s, peer), isHandled) })
-	c.Require(wasHandled, "no server started an election")
+	requireTimeout(c, s, func() bool { return slices.ContainsFunc(c.Requests(s, peer), isHandled) })
 	adopted := c.Within(heartbeat, func() bool { return s.Term >= term })
 	c.Expect(adopted, "%v stayed in term %d after a reply to its vote request from a server in term %d.", s, s.Term, term)
 }

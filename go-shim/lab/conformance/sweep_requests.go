@@ -121,7 +121,7 @@ func (kind rpcKind) expectHandled(c *rig.Cluster, r *rig.Request, as role) {
 		}
 	case kind == requestVote && as != asCandidate && s.Term < r.Term:
 		// §6 lets a server ignore candidates while it believes that there is a leader. The request may also be a PreVote.
-		c.Require(as == asLeader, "a server did not adopt a higher term")
+		// A candidate has no such reason, so the sweep continues to that role.
 	case kind == appendEntries && lacksTerm(r) && s.Term < r.Term:
 		c.Require(false, "a request could not be recognized as a heartbeat")
 	default:
@@ -133,10 +133,13 @@ func (kind rpcKind) expectHandled(c *rig.Cluster, r *rig.Request, as role) {
 	}
 }
 
+// repeatInterval is the time between the copies of a request. It is shorter than any election timeout.
+const repeatInterval = 80 * time.Millisecond
+
 // checkTimer keeps delivering a request. That should prevent elections if it is from the receiver's leader or
 // is granted, and should not if its term is over.
 func (kind rpcKind) checkTimer(c *rig.Cluster, r *rig.Request) {
-	const interval, longTimeout = 80 * time.Millisecond, time.Second
+	const longTimeout = time.Second
 	s, term, since := r.To, r.To.Term, time.Now()
 	isOutdated := r.Term < term
 	timedOut, limit := func() bool { return s.Term > term }, longTimeout
@@ -148,12 +151,12 @@ func (kind rpcKind) checkTimer(c *rig.Cluster, r *rig.Request) {
 		if kind == requestVote && !granted && !isOutdated {
 			return
 		}
-		c.Within(interval, timedOut)
+		c.Within(repeatInterval, timedOut)
 	}
 	if isOutdated {
 		c.Advise(timerResets, timedOut(), "%v started no election for %v while a %s of an earlier term kept arriving.", s, limit, kind)
 	} else {
-		c.Advise(timerRestarts, !timedOut(), "%v left term %d, although a %s of that term kept arriving every %v.", s, term, kind, interval)
+		c.Advise(timerRestarts, !timedOut(), "%v left term %d, although a %s of that term kept arriving every %v.", s, term, kind, repeatInterval)
 	}
 }
 
@@ -170,7 +173,7 @@ func (kind rpcKind) atLeader(c *rig.Cluster) {
 	c.Step("%v catches up, and is elected again.", s)
 	c.Link(leader, s, rig.Pass, rig.Pass)
 	c.Sleep(heartbeat)
-	c.Require(c.Within(commitLimit, func() bool { return s.Applied >= leader.Applied }), "a follower did not catch up")
+	requireCatchUp(c, leader, s, func() bool { return s.Applied >= leader.Applied }, "a follower did not catch up")
 	appoint(c, rig.Pass, s, voter)
 	c.Test("%v, the leader of term %d, receives a copy of that %s.", s, s.Term, kind)
 	kind.expectHandled(c, r, asLeader)

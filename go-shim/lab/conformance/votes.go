@@ -96,7 +96,7 @@ func heldVote(c *rig.Cluster, candidate, voter *rig.Server) (term int) {
 	c.Step("%v starts and asks %v for its vote. The reply is delayed.", candidate, voter)
 	c.Link(candidate, voter, rig.Hold, rig.Hold)
 	c.Boot(candidate)
-	c.Require(c.Within(timerLimit, func() bool { return len(c.Held(candidate, voter)) > 0 }), "no server started an election")
+	requireTimeout(c, candidate, func() bool { return len(c.Held(candidate, voter)) > 0 })
 	if !voter.Up() {
 		c.Boot(voter)
 	}
@@ -110,7 +110,7 @@ func heldVote(c *rig.Cluster, candidate, voter *rig.Server) (term int) {
 	}), "no vote could be delayed")
 	c.IsolateAll()
 	c.Refresh(candidate, voter)
-	c.Require(!candidate.Leads, "a server led without votes")
+	requireNoLeader(c, candidate)
 	return voter.Term
 }
 
@@ -140,8 +140,7 @@ func lateVoteAtFollower(c *rig.Cluster) {
 	}
 	term := heldVote(c, candidate, voter)
 	c.Step("%v receives a vote request of %v with a higher term.", candidate, ahead)
-	c.Repeat(voteRequest(c, ahead, candidate))
-	c.Require(c.Within(heartbeat, func() bool { return candidate.Term > term }), "a candidate did not adopt a higher term")
+	requireCandidateAdopts(c, voteRequest(c, ahead, candidate), func() bool { return candidate.Term > term })
 	expectVoteIgnored(c, candidate, voter, term)
 }
 
@@ -161,6 +160,28 @@ func candidateShorterLog(c *rig.Cluster) {
 func candidateOlderLog(c *rig.Cluster) {
 	f := forked(c, 4, 1)
 	expectRejected(c, f.deposed, f.voter)
+}
+
+// outdatedCandidateTerm covers the vote request that is denied although its term is higher.
+func outdatedCandidateTerm(c *rig.Cluster) {
+	_, current, behind, _ := lagging(c, 1)
+	c.AppliesIf(c.Within(timerLimit, func() bool { return behind.Term > current.Term+2 }), needsTerms)
+	r := outdatedRequest(c, behind, current)
+	c.Test("%v receives a vote request of %v, whose term is higher and whose log is shorter.", current, behind)
+	c.Repeat(r)
+	c.Expect(c.Within(heartbeat, func() bool { return current.Term >= r.Term }),
+		"%v stayed in term %d after a vote request of %v with the higher term %d.", current, current.Term, behind, r.Term)
+}
+
+// outdatedRequest returns the latest vote request of a candidate that is some terms ahead of a server. It first lets
+// that server time out, because §6 allows it to ignore candidates while it believes that there is a leader.
+func outdatedRequest(c *rig.Cluster, candidate, s *rig.Server) *rig.Request {
+	c.Step("%v is isolated, and times out.", s)
+	c.IsolateAll()
+	c.AppliesIf(campaignsIn(c, s, 0), needsTerms)
+	r := voteRequest(c, candidate, s)
+	c.Require(r.Term > s.Term+1 && carriesItsTerm(r), "no vote request had a term that was high enough")
+	return r
 }
 
 func candidateEqualLog(c *rig.Cluster) {

@@ -22,6 +22,10 @@ type Facts struct {
 	Overtaker int
 	// LeftTerm is true if the first server left the term that the second one led.
 	LeftTerm bool
+	// Precondition is true if the scenario saw the fault while it checked a precondition. It then ends as [Unreached].
+	Precondition bool
+	// Lock is the site that the text names, at which the scenario holds goroutines, or "".
+	Lock LockSite
 	// States describes each running server at the time of an observation.
 	States []State
 }
@@ -35,7 +39,7 @@ type State struct {
 // serverList is an argument of a format that names several servers.
 type serverList interface{ Servers() []*Server }
 
-// with adds a formatted text, and the servers and the command among its arguments.
+// with adds a formatted text, and the servers, the command and the lock among its arguments.
 func (f Facts) with(format string, args ...any) *Facts {
 	f.Brief = fmt.Sprintf(format, args...)
 	name := func(s *Server) {
@@ -53,6 +57,8 @@ func (f Facts) with(format string, args ...any) *Facts {
 			for _, s := range arg.Servers() {
 				name(s)
 			}
+		case LockSite:
+			f.Lock = arg
 		case *Command:
 			if arg != nil && f.Index == 0 {
 				f.Index = arg.Index

@@ -44,10 +44,10 @@ func (c *Cluster) Expect(ok bool, format string, args ...any) {
 }
 
 // Fail reports an observation with facts that its arguments do not show. Without a rule, it ends the
-// scenario as [Cluster.Expect] does. With a rule that is only advice, it is like [Cluster.Advise].
-func (c *Cluster) Fail(advice *Rule, facts Facts, format string, args ...any) {
-	if advice != nil {
-		c.report(advice, facts, format, args...)
+// scenario as [Cluster.Expect] does. With a rule, the scenario continues, as after [Cluster.Advise].
+func (c *Cluster) Fail(rule *Rule, facts Facts, format string, args ...any) {
+	if rule != nil {
+		c.report(rule, facts, format, args...)
 		return
 	}
 	c.conclude(c.observation(Failed, facts.with(format, args...)))

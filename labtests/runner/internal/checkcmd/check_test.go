@@ -93,10 +93,24 @@ func TestReports(t *testing.T) {
 		{"one-way-snapshots", "-run ^crash-at-install", 0, true, `1 of 1 scenario passed`},
 		{"one-way-snapshots+install-not-saved", "-run ^crash-at-install", 1, false, `has no snapshot that reaches`},
 		{"campaigns-without-pause", "-run denied-votes", 0, true, `Advice 1 of 1, .* began a new term every \d+ms.* timer-restarts`},
-		{"heartbeats-wait", "-run slow-reply|first-election", 0, true, `1 of 2 scenarios passed, 1 gave advice, 0 not reached`},
-		// A set-up that is not reached is no finding.
-		{"followers-never-commit", "-run figure-8|start-on-leader", 0, true, `say nothing about their rules: - a command of the set-up was not applied: figure-8 ok`},
-		{"followers-never-commit", "-run figure-8", 0, false, `0 of 1 scenario passed, 1 not reached \(\d seeds?, `},
+		{"heartbeats-wait", "-run slow-reply$|first-election", 0, true, `1 of 2 scenarios passed, 1 gave advice, 0 not reached`},
+		// A set-up that is not reached is no finding, unless the Raft has broken a rule.
+		{"pre-vote", "-run denied-votes|start-on-leader", 0, true, `say nothing about their rules: - a server that cannot win .*: denied-votes ok`},
+		{"pre-vote", "-run denied-votes", 0, false, `0 of 1 scenario passed, 1 not reached \(\d seeds?, `},
+		{"ignores-candidates", "-run from-denied-vote|outdated-candidate|vote-request-terms", 0, true, `4 of 4 scenarios passed`},
+		{"followers-never-commit", "-run figure-8", 1, false, `did not all apply command 101, .* violates: progress`},
+		{"denies-before-adopting", "-run from-denied-vote", 1, false, `Summary.* stayed in term \d+ after a vote request .* That violates: A server becomes a follower`},
+		{"denies-before-adopting", "-run from-denied-vote|outdated-candidate", 1, false, `tests: steps-down: .* also in: term-from-denied-vote`},
+		{"rejects-before-adopting", "-run rejected-heartbeats", 1, false, `stayed in term 0 after a request .* violates: steps-down`},
+		{"leader-stays", "-run deposed-leader-timeout", 1, false, `violates: steps-down`},
+		{"leads-at-timeout", "-run split-vote|late-vote$", 1, false, `violates: (needs-majority|election-safety)`},
+		{"campaigns-in-one-term", "-run late-vote-at-follower", 1, false, `started no new election .* violates: starts-elections`},
+		{"small-commit-quorum", "-run crash-after-conflict", 1, false, `although no majority had received it.* violates: commit-needs-majority`},
+		{"start-rejects-after-snapshot", "-run outdated-install$", 1, false, `Start on S\d returned false, .* violates: start-results`},
+		{"snapshot-not-saved", "-run restart-from-snapshot", 1, false, `violates: saves-snapshot`},
+		{"ignores-applied-index", "-run ^crash-at-install|snapshot-saved", 0, true, `Advice 1 of 1, .* violates: compacts-all-applied`},
+		// Most bugs can stall a set-up, so that adds nothing to another finding.
+		{"followers-never-commit", "-run figure-8|three-commands$", 1, false, `a command of the set-up was not applied: figure-8 .* tests: applies-commands`},
 		// A sweep that does not apply to a correct design does not fail the check.
 		{"pre-vote", "-run higher-term-vote-reply", 0, true, `as with PreVote: higher-term-vote-reply ok`},
 		{"check-quorum+short-timeouts", "-count 3 -run terms-at-leader", 0, true, `as with CheckQuorum: .* 3 not reached`},
@@ -121,7 +135,7 @@ func TestReports(t *testing.T) {
 		{"counts-servers", "-jobs 1 -run one-vote", 0, true, `4 of 4 scenarios passed`},
 		{"no-elections", "", 0, false, `^2A \(leader election\) is not written yet: .* FAIL nothing was checked$`},
 		{"no-log", "-run first-election|figure-8", 0, true, `^2B \(log\) is not written yet: [^.]*\. ok 2A: `},
-		{"no-persistence", "-run first-election|restart", 0, true, `^2C \(persistence\) is not written yet: [^.]*\. 2D \(snapshots\) is not written yet: [^.]*\. ok 2A: `},
+		{"no-persistence", "-run first-election|-restart$|restart-from", 0, true, `^2C \(persistence\) is not written yet: [^.]*\. 2D \(snapshots\) is not written yet: [^.]*\. ok 2A: `},
 		{"no-snapshots", "all -run first-election|install", 0, false, `^2D \(snapshots\) is not written yet: [^.]*\. FAIL`},
 		// A loop that does not wait slows the check down, but changes no result.
 		{"spins", "-run first-election|start-on", 0, true, `0 findings`},

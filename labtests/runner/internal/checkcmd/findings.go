@@ -40,9 +40,10 @@ type Finding struct {
 	fault        observation
 	facts        rig.Facts // of the fault
 	place        source.Place
-	places       []string // the source lines that Lines are about
-	cause        string   // the ID of a rule that the recorded run of a random schedule broke before the fault
-	isRepeatable bool     // a run in its own process has shown the fault again
+	places       []string     // the source lines that Lines are about
+	cause        string       // the ID of a rule that the recorded run of a random schedule broke before the fault
+	isRepeatable bool         // a run in its own process has shown the fault again
+	heldAt       rig.LockSite // where labrun held goroutines to cause the fault, or ""
 	advice       bool
 	keyLine      string // the one of Lines that a short report shows
 	delayed      bool   // labrun delayed a goroutine in the run
@@ -81,11 +82,17 @@ func isAdvice(r *result, o observation) bool {
 // invariant in most scenarios, so there are exceptions: all crashes at one place are one
 // finding, and so are an invariant's violations in set-ups. If those are frequent, or if it is
 // Progress, its other violations join them.
+//
+// A rule that a precondition reports joins the finding of the scenario that tests it. Most bugs can stall a
+// precondition, so such a stall counts only if there is no other finding.
 func collect(tree *labtree.Tree, results []*result) []*Finding {
 	general := map[*rig.Rule]bool{rig.NoCrash: true, rig.Progress: true}
 	inSetUps := map[*rig.Rule]int{}
 	for _, r := range results {
 		for _, o := range r.observations {
+			if o.isPrecondition() {
+				continue
+			}
 			if o.invariant != nil && o.inSetUp {
 				inSetUps[o.invariant]++
 			}
@@ -101,28 +108,51 @@ func collect(tree *labtree.Tree, results []*result) []*Finding {
 	}
 	var all []*Finding
 	byKey := map[key]*Finding{}
-	for _, r := range results {
-		for _, o := range r.observations {
-			k := key{r.scenario.Rule, o.site, isAdvice(r, o)}
-			if general[o.invariant] || o.invariant != nil && (o.inSetUp || r.scenario.Rule.Advice && !k.advice) {
-				k.rule = o.invariant
+	add := func(r *result, o observation) {
+		k := key{r.scenario.Rule, o.site, isAdvice(r, o)}
+		if general[o.invariant] || o.isOutsideTest(r) {
+			k.rule = o.invariant
+		}
+		f := byKey[k]
+		for _, earlier := range all {
+			sameInvariant := o.invariant != nil && earlier.Violated != nil && earlier.Violated.ID == o.invariant.ID
+			if r.scenario.Extends(earlier.shown.scenario) && sameInvariant && o.site == "" {
+				f = earlier
 			}
-			f := byKey[k]
-			for _, earlier := range all {
-				sameInvariant := o.invariant != nil && earlier.Violated != nil && earlier.Violated.ID == o.invariant.ID
-				if r.scenario.Extends(earlier.shown.scenario) && sameInvariant && o.site == "" {
-					f = earlier
+		}
+		if f == nil {
+			byKey[k] = newFinding(tree, r, o, k.rule)
+			all = append(all, byKey[k])
+		} else if name := r.scenario.Name; name != f.Scenario && !slices.Contains(f.Also, name) {
+			f.Also = append(f.Also, name)
+		}
+	}
+	addEach := func(isWanted func(observation) bool) {
+		for _, r := range results {
+			for _, o := range r.observations {
+				if isWanted(o) {
+					add(r, o)
 				}
-			}
-			if f == nil {
-				byKey[k] = newFinding(tree, r, o, k.rule)
-				all = append(all, byKey[k])
-			} else if name := r.scenario.Name; name != f.Scenario && !slices.Contains(f.Also, name) {
-				f.Also = append(f.Also, name)
 			}
 		}
 	}
+	addEach(func(o observation) bool { return !o.isPrecondition() })
+	addEach(func(o observation) bool { return o.isPrecondition() && !o.Facts.Waited })
+	if !slices.ContainsFunc(all, func(f *Finding) bool { return !f.advice }) {
+		addEach(func(o observation) bool { return o.isPrecondition() && o.Facts.Waited })
+	}
 	return all
+}
+
+// isOutsideTest reports whether a run broke an invariant or another rule in a way that says nothing about its own rule.
+func (o observation) isOutsideTest(r *result) bool {
+	switch {
+	case o.invariant == nil:
+		return false
+	case o.inSetUp:
+		return true
+	}
+	return r.scenario.Rule.Advice && !isAdvice(r, o)
 }
 
 func newFinding(tree *labtree.Tree, r *result, o observation, rule *rig.Rule) *Finding {
@@ -144,6 +174,10 @@ func newFinding(tree *labtree.Tree, r *result, o observation, rule *rig.Rule) *F
 	}
 	for _, step := range r.steps[:o.steps] {
 		f.Steps = append(f.Steps, Step{step.At.Seconds(), step.Text})
+	}
+	f.heldAt = heldLock(r.steps[:o.steps], f.isRandom())
+	if f.showsAtHeldLock() {
+		f.locate(source.Place{Stack: string(f.heldAt), Action: "is the Lock before which labrun held a goroutine"})
 	}
 	return f
 }

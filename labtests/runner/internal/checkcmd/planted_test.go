@@ -178,6 +178,13 @@ var detects = map[string]string{
 	"rejection-deletes-term":        "rejection-after-commit",
 	"rejection-deletes-uncommitted": "rejection-after-commit",
 
+	"denies-before-adopting":    "outdated-candidate-term",
+	"rival-resets-timer":        "denied-rival",
+	"rejection-keeps-timer":     "rejected-heartbeats",
+	"entries-stop-heartbeats":   "slow-reply-to-entries",
+	"snapshot-stops-heartbeats": "slow-reply-to-snapshot",
+	"fills-gap-by-one":          "long-gap",
+
 	"term-not-read":    "leader-restarts",
 	"term-not-saved":   "term-from-heartbeat term-from-denied-vote",
 	"vote-not-saved":   "voter-restarts",
@@ -240,7 +247,7 @@ var detects = map[string]string{
 	"append-index-read-early":          "deposed-before-lock",
 	"snapshot-sender-does-not-recheck": "deposed-before-sending-snapshot",
 	"reads-log-after-relock":           "compacted-before-lock",
-	"campaigns-later":                  "heartbeat-before-lock",
+	"campaigns-later":                  "heartbeat-before-lock vote-before-lock",
 	"entries-alias-log":                "deposed-before-encoding",
 }
 

@@ -55,6 +55,8 @@ func (o observation) isLike(other observation) bool {
 	return o.Kind == other.Kind && o.Invariant == other.Invariant && o.site == other.site
 }
 
+func (o observation) isPrecondition() bool { return o.Facts.Precondition }
+
 func readJournal(dir string) []rig.Record {
 	file, err := os.Open(filepath.Join(dir, rig.JournalFile))
 	if err != nil {
@@ -119,6 +121,9 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 	if scenario.Servers%2 == 0 { // the labs have no such cluster, and the other scenarios have the same set-ups
 		r.observations = slices.DeleteFunc(r.observations, func(o observation) bool { return o.inSetUp })
 	}
+	if isRandom(scenario) { // its first election is that of the scenarios
+		r.observations = slices.DeleteFunc(r.observations, observation.isPrecondition)
+	}
 	return r
 }
 
@@ -145,6 +150,9 @@ func (r *result) uneventful() bool {
 // invariant returns the invariant with an ID. With -root, the scenarios may be newer than labrun.
 func invariant(id string) *rig.Rule {
 	rules := slices.Concat(rig.Invariants, conformance.SideAdvice)
+	for _, s := range conformance.Scenarios { // another scenario's precondition can report these
+		rules = append(rules, s.Rule)
+	}
 	if i := slices.IndexFunc(rules, func(rule *rig.Rule) bool { return rule.ID == id }); i >= 0 {
 		return rules[i]
 	}
@@ -155,7 +163,8 @@ func invariant(id string) *rig.Rule {
 func (r *result) tested() bool { return len(r.steps) > 0 && r.steps[len(r.steps)-1].Kind == rig.Tested }
 
 func (r *result) observe(record rig.Record) *observation {
-	r.observations = append(r.observations, observation{Record: record, steps: len(r.steps), inSetUp: !r.tested() || record.Exempt})
+	inSetUp := !r.tested() || record.Exempt || record.Facts.Precondition
+	r.observations = append(r.observations, observation{Record: record, steps: len(r.steps), inSetUp: inSetUp})
 	return &r.observations[len(r.observations)-1]
 }
 

@@ -155,6 +155,8 @@ func (f *Finding) context() (sentences []string) {
 		sentences = append(sentences, f.place.String())
 	}
 	switch {
+	case f.heldAt != "":
+		sentences = append(sentences, f.aboutHeldLock()...)
 	case f.fault.traced:
 		sentences = append(sentences, f.Seen)
 	case f.hasOffendingLine():

@@ -97,7 +97,10 @@ func TestSummaryNamesTheLine(t *testing.T) {
 		{"never-backs-up", "short-follower", `AppendEntries, S\d rejects an AppendEntries .* which ends up with nextIndex\[\d\] = 7`},
 		{"needs-all-copies", "two-of-three-copies", `sets matchIndex\[\d\] from 1 to 2, but keeps commitIndex = 1`},
 		{"applies-nothing", "three-commands$", `sets lastApplied from 0 to 1, but delivers nothing after index 0`},
-		{"heartbeat-after-unlock", "deposed-before-lock", `append.go:\d+ .* sends the request`},
+		{"heartbeat-after-unlock", "deposed-before-lock", `append.go:\d+.* is the Lock before which labrun held a goroutine\. The scenario tests: Only the leader`},
+		{"start-asks-before-lock", "deposed-before-lock", `bugs.go:\d+ < raft.go:\d+ is the Lock before which .* does not hold the lock`},
+		{"reads-log-after-relock", "compacted-before-lock", `termAt .* panics\. .* held a goroutine before Lock at bugs.go:\d+.* does not hold the lock`},
+		{"sends-after-stepping-down", "deposed-before-lock", `append.go:\d+ .* sends the request`},
 		{"wrong-snapshot-index", "install-prefix|from-restarted", `1 duplicate left out.* raft.go:\d+ applier.* sends it on applyCh`},
 		// Two bugs can show at the same line, so the second is no duplicate.
 		{"install-drops-data+snapshot-not-read", "install-from-", `\(1 duplicate left out\)`},

@@ -13,7 +13,7 @@ func TestCorrectVariantsGetNoFindingOrAdvice(t *testing.T) {
 	raft := buggyRaft(t)
 	for _, variant := range []string{
 		"check-quorum", "pre-vote", "short-timeouts", "first-entry-has-term", "snapshot-after-rejection", "learns-commit",
-		"one-way-snapshots", "rejection-deletes-conflict",
+		"one-way-snapshots", "rejection-deletes-conflict", "ignores-candidates",
 		"check-quorum+short-timeouts", "check-quorum+pre-vote+short-timeouts+first-entry-has-term",
 	} {
 		t.Run(variant, func(t *testing.T) {

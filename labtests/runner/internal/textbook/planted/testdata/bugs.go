@@ -42,6 +42,7 @@ type extra struct {
 	shipped [15][2]int     // the term and the index of the last snapshot that each peer was sent
 
 	replied [15]time.Time // when each peer last replied to the leader
+	contact time.Time     // when it last received a request of a leader
 	beats   int           // the requests that it has received from leaders
 }
 
@@ -346,4 +347,41 @@ func (rf *Raft) deleteOnRejection(first, prev int) {
 	}
 	rf.log = rf.log[:choose("rejection-deletes-conflict", prev, first)-rf.base]
 	rf.persist()
+}
+
+// hasLeader reports whether §6 lets the server ignore a vote request.
+func (rf *Raft) hasLeader() bool {
+	return rf.role == follower && time.Since(rf.contact) < electionTimeoutMin
+}
+
+// skipsHeartbeat reports whether the leader waits for a peer's reply to entries or to a snapshot.
+func (rf *Raft) skipsHeartbeat(peer int) bool {
+	if rf.nextIndex[peer] > rf.base {
+		return bug("entries-stop-heartbeats") && rf.sending[peer]
+	}
+	if bug("snapshot-stops-heartbeats") {
+		rf.tell(peer)
+		return true
+	}
+	return false
+}
+
+func (rf *Raft) hasSnapshot() bool {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	return rf.base > 0
+}
+
+// startAfterAsking is Start, but it learns that the server leads before it takes the lock.
+func (rf *Raft) startAfterAsking(command interface{}) (int, int, bool) {
+	term, leads := rf.GetState()
+	if !leads {
+		return -1, term, false
+	}
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	rf.log = append(rf.log, Entry{Term: rf.currentTerm, Command: command})
+	rf.persist()
+	rf.replicate()
+	return rf.lastIndex(), term, true
 }
