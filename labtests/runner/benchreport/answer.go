@@ -52,7 +52,7 @@ func (d *Document) answer(w io.Writer, yours int) {
 	}
 	fmt.Fprintln(w)
 	wrap(w, "", fmt.Sprintf("Your Raft (%s):", impl.Name))
-	for _, line := range append(lines, d.heartbeatRemark(yours)) {
+	for _, line := range append(lines, d.slownessRemark(yours)) {
 		wrap(w, "  ", line)
 	}
 }
@@ -155,24 +155,4 @@ func (d *Document) references(r Row, yours int) []int {
 		return all[:min(len(all), 1)]
 	}
 	return usual
-}
-
-// heartbeatRemark returns a sentence if each command seems to wait for heartbeats, and otherwise "".
-func (d *Document) heartbeatRemark(yours int) string {
-	r, ok := d.rowWith("seq/", heartbeatKey, yours)
-	if !ok {
-		return ""
-	}
-	values := r.Cells[yours].Values
-	multiple := ""
-	switch intervals := values[MedianLatency.Key] / values[heartbeatKey]; {
-	case intervals >= 0.7 && intervals < 1.5:
-	case intervals >= 1.5 && intervals < 2.5:
-		multiple = "twice "
-	default:
-		return ""
-	}
-	return fmt.Sprintf("Its latency is about %sits heartbeat interval of %s ms, so each command probably waits for a timer. "+
-		"Check that Start sends the entry, and that a reply commits and applies it, without waiting for the next tick. "+
-		"See slow-replication in: labrun guide other-findings", multiple, rounded(values[heartbeatKey]))
 }

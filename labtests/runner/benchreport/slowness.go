@@ -1,0 +1,92 @@
+package benchreport
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+const (
+	// shortestPollMS is the least idle time of a command that suggests a timer. Polling loops usually sleep for 10 or 20 ms.
+	shortestPollMS = 4
+	// slowFactor is how many times as long as another Raft a slow one takes for a command.
+	slowFactor = 2
+)
+
+const timerAdvice = "Check that Start sends the entry, and that a reply commits and applies it, without waiting for the next tick. " +
+	"See slow-replication in: labrun guide other-findings"
+
+// slownessRemark returns advice for a slow Raft, or else the textbook Raft's result. It returns "" if it has neither.
+func (d *Document) slownessRemark(yours int) string {
+	r, ok := d.rowWith("seq/", MedianLatency.Key, yours)
+	if !ok {
+		return ""
+	}
+	return cmp.Or(d.heartbeatRemark(yours), d.pollingRemark(r, yours), d.textbookRemark(r, yours))
+}
+
+// heartbeatRemark returns a sentence if each command seems to wait for heartbeats, and otherwise "".
+func (d *Document) heartbeatRemark(yours int) string {
+	r, ok := d.rowWith("seq/", heartbeatKey, yours)
+	if !ok {
+		return ""
+	}
+	values := r.Cells[yours].Values
+	multiple := ""
+	switch intervals := values[MedianLatency.Key] / values[heartbeatKey]; {
+	case intervals >= 0.7 && intervals < 1.5:
+	case intervals >= 1.5 && intervals < 2.5:
+		multiple = "twice "
+	default:
+		return ""
+	}
+	return fmt.Sprintf("Its latency is about %sits heartbeat interval of %s ms, so each command probably waits for a timer. %s",
+		multiple, rounded(values[heartbeatKey]), timerAdvice)
+}
+
+// pollingRemark returns a sentence if the servers are idle for most of each command, and otherwise "".
+func (d *Document) pollingRemark(r Row, yours int) string {
+	latency := r.Cells[yours].Values[MedianLatency.Key]
+	cpu, ok := r.Cells[yours].value(CPU.Key)
+	cpu /= 1000
+	isMostlyIdle := ok && cpu > 0 && latency-cpu >= max(cpu, shortestPollMS)
+	// A slow network or a busy machine delays the other Rafts too.
+	isCommon := len(d.references(r, yours)) > 0 && !d.isSlower(r, yours)
+	if !isMostlyIdle || isCommon {
+		return ""
+	}
+	return fmt.Sprintf("A command takes %s ms, but only %s ms of CPU time, so it probably waits for a timer, such as the time.Sleep of a polling loop. %s",
+		rounded(latency), rounded(cpu), timerAdvice)
+}
+
+// isSlower reports whether a Raft takes much longer for a command than one with which it is compared.
+func (d *Document) isSlower(r Row, yours int) bool {
+	return slices.ContainsFunc(d.references(r, yours), func(other int) bool {
+		equal, _ := r.equalWork(yours, other)
+		ratio, ok := equal.quotient(yours, other, MedianLatency.Key)
+		return ok && ratio.value >= slowFactor
+	})
+}
+
+// textbookRemark says what a Raft in the usual style achieves, if the user's is slow and the row has the textbook Raft.
+func (d *Document) textbookRemark(r Row, yours int) string {
+	textbook := slices.IndexFunc(d.Implementations, func(impl Implementation) bool { return impl.Name == "textbook" })
+	if textbook < 0 || r.Cells[textbook].whyNoRatio() != "" {
+		return ""
+	}
+	equal, commands := r.equalWork(yours, textbook)
+	latency, ok := equal.Cells[textbook].value(MedianLatency.Key)
+	isSlow := r.Cells[yours].partial() || d.isSlower(r, yours)
+	if !ok || latency <= 0 || !isSlow {
+		return ""
+	}
+	ending := ""
+	switch {
+	case r.Cells[textbook].partial() && r.Cells[yours].partial():
+		ending = ", and timed out too"
+	case r.Cells[textbook].partial():
+		ending = ", and timed out"
+	}
+	return fmt.Sprintf("For comparison, the textbook Raft, which is written in the usual student style, took %s ms for a command%s%s.",
+		rounded(latency), d.conditions(textbook, commands), ending)
+}
