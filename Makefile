@@ -7,8 +7,20 @@ export GO    ?= go
 TARGET := $(CURDIR)/target
 LABRUN := $(TARGET)/labrun
 
-# zsh and fish pass on the ~ of PREFIX=~/bin.
-home = $(patsubst ~/%,$(HOME)/%,$(1))
+# $(call quote,TEXT) is TEXT as one word of the shell. A path is never passed to a function of make that splits words.
+quote = '$(subst ','\'',$(1))'
+# $(call typed,NAME) is a variable with each $ as the user typed it, unless it has a reference such as $(HOME), or $$.
+open := (
+typed = $(if $(findstring $$$(open),$(value $(1)))$(findstring $${,$(value $(1)))$(findstring $$$$,$(value $(1))),$($(1)),$(value $(1)))
+# zsh and fish pass on the ~ of PREFIX=~/bin. The mark anchors the substitution.
+home = $(subst <start>,,$(subst <start>~/,$(value HOME)/,<start>$(1)))
+# $(call path,NAME) is the path in a variable.
+path = $(call home,$(call typed,$(1)))
+# $(call option,FLAG,NAME) is a flag with the path in a variable, or nothing if that is empty.
+option = $(if $(value $(2)),$(1) $(call quote,$(call path,$(2))))
+in_target = $(call quote,$(TARGET)/$(1))
+ROOT_FLAG = -root $(call quote,$(CURDIR))
+RUN_LABRUN = $(call quote,$(LABRUN))
 
 # How to run a lab: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=kvraft,rsm LIB=static C_HOST=1
 CLOCK    = $(if $(filter-out 0,$(VIRTUAL)),-virtual,-real)
@@ -17,8 +29,8 @@ LINKAGE  = $(or $(if $(filter environment,$(origin LIB)),$(filter static shared,
 ON_C_HOST = $(filter-out 0,$(C_HOST))
 C_HOST_LIBRARY = $(TARGET)/c_host.so
 # For a library, labrun would choose the bundled lab of 2025, whose parts have other names.
-TESTED_LAB = $(or $(LAB),$(if $(ON_C_HOST),$(CURDIR)/labtests/src/raft))
-LABFLAGS = -root "$(CURDIR)" -impl $(if $(ON_C_HOST),"$(C_HOST_LIBRARY)",pontoon) $(if $(TESTED_LAB),-lab "$(TESTED_LAB)") $(if $(RUN),-run '$(value RUN)') -count $(or $(COUNT),1) $(if $(JOBS),-jobs $(JOBS)) \
+TESTED_LAB = $(or $(call path,LAB),$(if $(ON_C_HOST),$(CURDIR)/labtests/src/raft))
+LABFLAGS = $(ROOT_FLAG) -impl $(if $(ON_C_HOST),$(call quote,$(C_HOST_LIBRARY)),pontoon) $(if $(TESTED_LAB),-lab $(call quote,$(TESTED_LAB))) $(if $(RUN),-run $(call quote,$(value RUN))) -count $(or $(COUNT),1) $(if $(JOBS),-jobs $(JOBS)) \
            $(if $(filter-out 0,$(RACE)),-race) $(CLOCK) $(if $(KEEP),-keep $(KEEP)) -lib $(if $(ON_C_HOST),static,$(LINKAGE))
 
 # What the years call the parts of their labs: Raft's are 2A to 2D until 2023, and 3A to 3D since.
@@ -52,22 +64,22 @@ tools:
 build: shimlib labrun ## build libpontoon (target/release, and for Go programs) and labrun (target/labrun)
 
 # Before version 4.4, make does not pass the variables of its command line to $(shell).
-RUST_SETTINGS = $(foreach name,CARGO GO PATH RUSTC RUSTFLAGS RUSTUP_TOOLCHAIN,$(if $(filter command,$(origin $(name))),$(name)="$($(name))"))
+RUST_SETTINGS = $(foreach name,CARGO GO PATH RUSTC RUSTFLAGS RUSTUP_TOOLCHAIN,$(if $(filter command,$(origin $(name))),$(name)=$(call quote,$($(name)))))
 HAS_RUST := $(shell $(RUST_SETTINGS) bash rust/ffi/tools.sh rust 2>/dev/null && echo yes)
 labrun: $(if $(HAS_RUST),shimlib) ## build labrun, a single file that needs only Go to run
-	@labtests/runner/build.sh "$(TARGET)"
+	@labtests/runner/build.sh $(call quote,$(TARGET))
 
 BINDIR = # not from the environment
 install: labrun ## install labrun into BINDIR=/directory (or PREFIX, which means the same), or where go install puts programs
-	@labtests/runner/install.sh "$(LABRUN)" "$(or $(call home,$(BINDIR)),$(call home,$(PREFIX)),$(shell $(GO) env GOBIN),$(shell $(GO) env GOPATH)/bin)"
+	@labtests/runner/install.sh $(RUN_LABRUN) $(call quote,$(or $(call path,BINDIR),$(call path,PREFIX),$(shell $(GO) env GOBIN),$(shell $(GO) env GOPATH)/bin))
 
 serve: shimlib ## run three durable servers that speak the Redis protocol, until Ctrl-C
 	@set -o pipefail && . rust/ffi/progress.sh && with_progress "Building pontoon-kv, which takes about a minute the first time." \
-	  $(GO) -C go-shim/pontoon-kv build -v -o "$(TARGET)/pontoon-kv" .
-	@exec "$(TARGET)/pontoon-kv" demo "$(TARGET)/serve"
+	  $(GO) -C go-shim/pontoon-kv build -v -o $(call in_target,pontoon-kv) .
+	@exec $(call in_target,pontoon-kv) demo $(call in_target,serve)
 
 dist: build ## build a release in target/dist: Go modules, the C library, programs (VERSION=v0.1.0 PLATFORMS="linux-arm64 darwin-arm64")
-	@labtests/runner/internal/dist/dist.sh "$(TARGET)/dist" "$(VERSION)" $(PLATFORMS)
+	@labtests/runner/internal/dist/dist.sh $(call in_target,dist) "$(VERSION)" $(PLATFORMS)
 
 release: ## tag VERSION on a commit that adds the libraries, so that Go modules need no Rust (PLATFORMS as for dist)
 	@labtests/runner/internal/dist/release.sh "$(VERSION)" $(PLATFORMS)
@@ -77,8 +89,8 @@ shimlib: tools
 
 # The library is replaced by a rename, because a running test may have loaded the old one.
 c-host: shimlib
-	@$(CC) -shared -fPIC -O2 -g -Wall -Iinclude -o "$(C_HOST_LIBRARY).$$$$" labtests/plugins/c_host.c \
-	  go-shim/internal/core/lib/libpontoon.a -lm -ldl -lpthread && mv "$(C_HOST_LIBRARY).$$$$" "$(C_HOST_LIBRARY)"
+	@$(CC) -shared -fPIC -O2 -g -Wall -Iinclude -o $(call quote,$(C_HOST_LIBRARY)).$$$$ labtests/plugins/c_host.c \
+	  go-shim/internal/core/lib/libpontoon.a -lm -ldl -lpthread && mv $(call quote,$(C_HOST_LIBRARY)).$$$$ $(call quote,$(C_HOST_LIBRARY))
 
 ## Lab tests on Pontoon: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=package LIB=static C_HOST=1
 test-1: ## MapReduce
@@ -93,38 +105,39 @@ test-4A: ## the shard controller (5A in a 2024 tree)
 test-4B: ## the sharded key/value service
 test-5A: ## the sharded service from 2024 on; test-2, test-4C, test-5B and test-5C also follow the checkout's year
 $(PART_TARGETS): test-%: tools labrun $(if $(ON_C_HOST),c-host)
-	@$(if $(PARTS_IN_PARALLEL),set -o pipefail; )"$(LABRUN)" test -part $(PART_OF_TARGET) $(LABFLAGS)$(if $(PARTS_IN_PARALLEL), | labtests/runner/hold-titles.sh)
+	@$(if $(PARTS_IN_PARALLEL),set -o pipefail; )$(RUN_LABRUN) test -part $(PART_OF_TARGET) $(LABFLAGS)$(if $(PARTS_IN_PARALLEL), | labtests/runner/hold-titles.sh)
 test-years: tools labrun ## test every checkout in the directory LABS and print one table
-	@[ -n "$(LABS)" ] || { echo "LABS is not set: run make test-years LABS=/directory/of/checkouts"; exit 2; }
-	@"$(LABRUN)" years -root "$(CURDIR)" -labs "$(LABS)" $(if $(filter-out 0,$(RACE)),-race) $(if $(filter-out 0,$(VIRTUAL)),,-real)
+	@[ -n $(call quote,$(value LABS)) ] || { echo "LABS is not set: run make test-years LABS=/directory/of/checkouts"; exit 2; }
+	@$(RUN_LABRUN) years $(ROOT_FLAG) $(call option,-labs,LABS) $(if $(filter-out 0,$(RACE)),-race) $(if $(filter-out 0,$(VIRTUAL)),,-real)
 
 ## etcd on Pontoon's Raft
 # etcd comes from Go's module proxy. RAFT=own is etcd on its own Raft, to compare with.
-ETCD = $(GO) -C go-shim/etcd/suite run . -work "$(TARGET)/etcd" $(if $(RAFT),-raft $(RAFT)) $(if $(ETCD_VERSION),-etcd $(ETCD_VERSION))
+ETCD = $(GO) -C go-shim/etcd/suite run . -work $(call in_target,etcd) $(if $(RAFT),-raft $(RAFT)) $(if $(ETCD_VERSION),-etcd $(ETCD_VERSION))
 etcd: shimlib ## build etcd, etcdctl and etcdutl (ETCD_VERSION=3.6 or 3.7); or switch your own program to Pontoon: MODULE=/path/to/it
-	@$(if $(MODULE),$(GO) -C go-shim/etcd build -o "$(TARGET)/pontoon-etcd" ./cmd/pontoon-etcd && "$(TARGET)/pontoon-etcd" "$(call home,$(MODULE))",$(ETCD) build)
+	@$(if $(value MODULE),$(GO) -C go-shim/etcd build -o $(call in_target,pontoon-etcd) ./cmd/pontoon-etcd && $(call in_target,pontoon-etcd) $(call quote,$(call path,MODULE)),$(ETCD) build)
 
 test-etcd: shimlib ## etcd's own tests: SUITE=integration (or common, e2e, robustness; kill: COUNT rounds of kill -9) RUN=regexp SKIP=regexp COUNT=n SHORT=1 RAFT=own ETCD_VERSION=3.7
-	@$(ETCD) $(if $(SUITE),-suite $(SUITE)) $(if $(RUN),-run '$(value RUN)') $(if $(SKIP),-skip '$(value SKIP)') $(if $(COUNT),-count $(COUNT)) $(if $(filter-out 0,$(SHORT)),-short) test
+	@$(ETCD) $(if $(SUITE),-suite $(SUITE)) $(if $(RUN),-run $(call quote,$(value RUN))) $(if $(SKIP),-skip $(call quote,$(value SKIP))) $(if $(COUNT),-count $(COUNT)) $(if $(filter-out 0,$(SHORT)),-short) test
 
-BENCH = $(GO) -C labtests/bench run . -work "$(TARGET)/etcd" $(if $(REPEATS),-repeats $(REPEATS)) $(if $(ONLY),-only '$(value ONLY)') \
-        $(if $(SYSTEMS),-systems "$(SYSTEMS)") $(if $(DURATION),-duration $(DURATION)) $(if $(KILLS),-kills $(KILLS)) -json "$(TARGET)/$@.json"
+BENCH = $(GO) -C labtests/bench run . -work $(call in_target,etcd) $(if $(REPEATS),-repeats $(REPEATS)) $(if $(ONLY),-only $(call quote,$(value ONLY))) \
+        $(if $(SYSTEMS),-systems "$(SYSTEMS)") $(if $(DURATION),-duration $(DURATION)) $(if $(KILLS),-kills $(KILLS)) -json $(call in_target,$@.json)
 bench-etcd: shimlib ## benchmark etcd on Pontoon and on its own Raft: ONLY=regexp REPEATS=n DURATION=5s KILLS=n
 	@$(BENCH) etcd
 
+PROFILE_DIR = $(if $(filter /%,$(firstword $(call path,PROFILE))),,$(CURDIR)/)$(call path,PROFILE)
 bench-service: shimlib ## benchmark durable servers against dragonboat, hashicorp's Raft, etcd and Redis: as bench-etcd, and SYSTEMS=a,b KEYS=n PROFILE=directory
-	@$(BENCH) $(if $(KEYS),-keys $(KEYS)) $(if $(PROFILE),-cpuprofile "$(abspath $(call home,$(PROFILE)))") service
+	@$(BENCH) $(if $(KEYS),-keys $(KEYS)) $(if $(value PROFILE),-cpuprofile $(call quote,$(PROFILE_DIR))) service
 
 ## Benchmarks and deeper testing
 # As for make search, a plain number is in seconds. Other tools may have a LIMIT in the environment.
 RUN_LIMIT = $(if $(and $(LIMIT),$(filter command,$(origin LIMIT))),-limit "$(shell echo '$(LIMIT)' | sed 's/^[0-9.]*$$/&s/')")
 compare: tools labrun ## compare Pontoon with etcd's, hashicorp's, TiKV's and a textbook Raft in a short run (LAB=/path/to/checkout adds its Raft; IMPL=pontoon,own; LIMIT=60s for each run)
-	@"$(LABRUN)" compare -root "$(CURDIR)" $(if $(LAB),-lab "$(LAB)") $(if $(IMPL),-impl "$(IMPL)") $(RUN_LIMIT)
+	@$(RUN_LABRUN) compare $(ROOT_FLAG) $(call option,-lab,LAB) $(call option,-impl,IMPL) $(RUN_LIMIT)
 
 comma := ,
 bench: tools labrun ## benchmark Pontoon against other Rafts or another checkout: a table and target/bench.html (QUICK=1 IMPL=pontoon,etcd,/my/raft AGAINST=/other/checkout ONLY=regexp REPEATS=n MARKDOWN=1)
-	@"$(LABRUN)" bench -root "$(CURDIR)" $(if $(MARKDOWN),-markdown) $(if $(QUICK),-quick) $(if $(ONLY),-only '$(value ONLY)') $(if $(REPEATS),-repeats $(REPEATS)) $(if $(LAB),-lab "$(LAB)") \
-	  $(if $(IMPL)$(AGAINST),-impl "$(or $(IMPL),pontoon)$(if $(AGAINST),$(comma)$(AGAINST))") -html "$(TARGET)/bench.html" -json "$(TARGET)/bench.json"
+	@$(RUN_LABRUN) bench $(ROOT_FLAG) $(if $(MARKDOWN),-markdown) $(if $(QUICK),-quick) $(if $(ONLY),-only $(call quote,$(value ONLY))) $(if $(REPEATS),-repeats $(REPEATS)) $(call option,-lab,LAB) \
+	  $(if $(value IMPL)$(value AGAINST),-impl $(call quote,$(or $(call path,IMPL),pontoon)$(if $(value AGAINST),$(comma)$(call path,AGAINST)))) -html $(call in_target,bench.html) -json $(call in_target,bench.json)
 
 sim: tools ## the simulator: SEEDS=0..2000, or SEED=n to replay one with its transcript, up to event STEPS
 	@$(CARGO) run --release --quiet -p pontoon-sim -- $(if $(STEPS),--steps $(STEPS)) $(if $(SEED),--seed $(SEED) --trace,--seeds $(or $(SEEDS),0..2000))
@@ -134,7 +147,7 @@ search: tools ## explore every order of events in a small cluster: SERVERS=3 LIM
 
 soak: build ## alternate new simulator seeds and lab suites for HOURS=8 (or 0.5), with one line per round in target/soak.txt
 	@$(CARGO) build --release --quiet --target-dir target -p pontoon-sim
-	@rust/sim/soak.sh "$(or $(HOURS),8)" target/release/pontoon-sim "$(LABRUN)" "$(CURDIR)" target/soak.txt
+	@rust/sim/soak.sh "$(or $(HOURS),8)" target/release/pontoon-sim $(RUN_LABRUN) $(call quote,$(CURDIR)) target/soak.txt
 
 fuzz: tools ## fuzz the C ABI and every decoder, by coverage: about a minute, or EXECS=n per target; ASAN=1 with AddressSanitizer
 	@CARGO="$(CARGO)" EXECS="$(EXECS)" ASAN="$(ASAN)" rust/fuzz/fuzz.sh
@@ -143,10 +156,10 @@ sanitize: tools ## ThreadSanitizer over the C programs with threads, and Address
 	@CARGO="$(CARGO)" EXECS="$(EXECS)" rust/fuzz/sanitize.sh
 
 mutants: tools labrun test-mutants-go ## enable each deliberate bug in turn and report which tests detect it, and how soon (paper, simulator, lab); REPEATS=n seed ranges and lab passes
-	@"$(LABRUN)" mutants -root "$(CURDIR)" -ranges $(or $(REPEATS),1) -passes $(or $(REPEATS),1)
+	@$(RUN_LABRUN) mutants $(ROOT_FLAG) -ranges $(or $(REPEATS),1) -passes $(or $(REPEATS),1)
 
 mutate: tools $(if $(findstring go-shim,$(IN)),shimlib) ## list the random mutations that no test detects: IN=rust/core (a crate, package or files) SEED=n COUNT=20 JOBS=n BUDGET=10s ONLY=id,id
-	@.ci/mutate "$(IN)" $(if $(SEED),-seed $(SEED)) $(if $(COUNT),-count $(COUNT)) $(if $(JOBS),-jobs $(JOBS)) $(if $(BUDGET),-budget $(BUDGET)) $(if $(ONLY),-only $(ONLY))
+	@.ci/mutate $(call quote,$(IN)) $(if $(SEED),-seed $(SEED)) $(if $(COUNT),-count $(COUNT)) $(if $(JOBS),-jobs $(JOBS)) $(if $(BUDGET),-budget $(BUDGET)) $(if $(ONLY),-only $(ONLY))
 
 fix: ## format, and rewrite the generated header
 	$(CARGO) fmt --all
@@ -158,7 +171,7 @@ header: ## regenerate include/pontoon.h and go-shim's copy
 	UPDATE_HEADER=1 $(CARGO) test --quiet -p pontoon-ffi --test header
 
 pictures: tools labrun ## redraw the pictures in docs with a headless Chromium (CHROMIUM=/path/to/it)
-	@CHROMIUM="$(CHROMIUM)" .ci/pictures "$(LABRUN)"
+	@CHROMIUM=$(call quote,$(call path,CHROMIUM)) .ci/pictures $(RUN_LABRUN)
 
 clean: ## remove the build products
 	$(CARGO) clean --quiet

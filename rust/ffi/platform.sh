@@ -72,5 +72,7 @@ available_platforms() {
 
 # cross_go runs the go command for the platform in use, with cgo.
 cross_go() {
-  GOOS=$os GOARCH=$arch CC=$cc CGO_ENABLED=1 "${GO:-go}" "$@"
+  local compiler=$cc
+  [ ! -f "$cc" ] || compiler=\"$cc\" # go splits CC at spaces outside quotes
+  GOOS=$os GOARCH=$arch CC=$compiler CGO_ENABLED=1 "${GO:-go}" "$@"
 }

@@ -14,6 +14,8 @@ func TestExportSurvivesTheShell(t *testing.T) {
 		{"-L/a", "-L/a -g", "-L/a -g"},
 		{"-L/a", "-L/ab $HOME", "-L/a -L/ab $HOME"},
 		{"-L/Jo's Mac", "-g", `"-L/Jo's Mac" -g`},
+		{`-L/the "new" Mac`, "", `'-L/the "new" Mac'`},
+		{`-L/"Jo's"`, "", `-L/"Jo's"`},
 	} {
 		out, err := exec.Command("sh", "-c", export("V", c.flag, c.before)+`; printf %s "$V"`).Output()
 		if err != nil || string(out) != c.want {
