@@ -21,6 +21,7 @@ import (
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay/workspace"
+	"pontoon.dev/labrun/internal/shell"
 )
 
 const attachHelp = `usage: labrun attach [PACKAGE...] [flags]
@@ -126,27 +127,19 @@ func testCommand(tree *labtree.Tree) string {
 		dir, _ = filepath.Rel(here, dir)
 	}
 	if dir != "." {
-		words = append(words, "cd", shellQuote(dir), "&&")
+		words = append(words, shell.Join("cd", shell.Operand(dir)), "&&")
 	}
 	for _, setting := range goSettings(tree) {
-		name, value, _ := strings.Cut(setting, "=")
-		words = append(words, name+"="+shellQuote(value))
+		words = append(words, shell.Assignments(setting))
 	}
 	words = append(words, "go test")
 	if part := tree.Parts()[0]; len(part) > 1 {
 		if sel, err := tree.Select(part, ""); err == nil && !strings.Contains(sel.Names[0], part) {
-			part = shellQuote(sel.Pattern)
+			part = shell.Quote(sel.Pattern)
 		}
 		words = append(words, "-run", part)
 	}
 	return strings.Join(words, " ")
-}
-
-func shellQuote(word string) string {
-	if !strings.ContainsAny(word, " \t\n'\"\\$`!&|;<>()[]{}*?#~") {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 func warn(format string, args ...any) { fmt.Fprintf(os.Stderr, "labrun: "+format+"\n", args...) }

@@ -1,6 +1,7 @@
 package attach
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"go/build"
@@ -56,5 +57,5 @@ func (c goCommand) run(ctx context.Context, dir string, args ...string) (string,
 	var output strings.Builder
 	cmd.Stdout, cmd.Stderr = &output, &output
 	err := gotool.Run(ctx, cmd)
-	return strings.TrimSpace(gotool.Absolute(output.String(), dir)), err
+	return cmp.Or(gotool.Reason(output.String()), strings.TrimSpace(gotool.Absolute(output.String(), dir))), err
 }

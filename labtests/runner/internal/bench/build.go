@@ -22,6 +22,7 @@ import (
 	"pontoon.dev/labrun/internal/plugin"
 	"pontoon.dev/labrun/internal/progress"
 	"pontoon.dev/labrun/internal/rustlib"
+	"pontoon.dev/labrun/internal/shell"
 	textbookraft "pontoon.dev/labrun/internal/textbook"
 )
 
@@ -284,8 +285,11 @@ func (b *builder) probe(ctx context.Context, impl *implementation, p program) (s
 		return "", err
 	}
 	args := append([]string{"test", "-root", impl.root, "-lab", tree.Raft, "-part", part, "-impl", impl.raft, "-real"}, keep...)
-	env := gotool.Environ("PATH=" + goDir + string(filepath.ListSeparator) + os.Getenv("PATH"))
-	_, err = b.run(ctx, b.work, env, labrun, args...)
+	searched, err := gotool.PathWith(goDir)
+	if err != nil {
+		return "", err
+	}
+	_, err = b.run(ctx, b.work, gotool.Environ("PATH="+searched), labrun, args...)
 	if err != nil {
 		return "", inUsersTerms(err, tree, impl.tree)
 	}
@@ -302,7 +306,7 @@ func (b *builder) keepingGo(work, program, before string) (string, error) {
 [ "$1" = test ] || exec %[1]s "$@"
 %[3]sexec %[1]s "$@" -c -o %[2]s
 `
-	script := fmt.Sprintf(format, shellQuote(b.goPath), shellQuote(program), before)
+	script := fmt.Sprintf(format, shell.Quote(b.goPath), shell.Quote(program), before)
 	return dir, errors.Join(os.Mkdir(dir, 0o777), os.WriteFile(filepath.Join(dir, "go"), []byte(script), 0o777))
 }
 
@@ -340,7 +344,11 @@ func (b *builder) direct(ctx context.Context, impl *implementation) (string, err
 	if err != nil {
 		return "", err
 	}
-	return b.once(ctx, filepath.Join(impl.root, "labtests", "peers"), "./direct", library.Flags(), library.Env())
+	flags, env, err := library.Link()
+	if err != nil {
+		return "", err
+	}
+	return b.once(ctx, filepath.Join(impl.root, "labtests", "peers"), "./direct", flags, env)
 }
 
 // once compiles the program of a package, if that has not been done.

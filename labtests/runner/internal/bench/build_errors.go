@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -22,7 +23,7 @@ func (e *notBuilt) Error() string { return e.why }
 // explain makes an error of what was printed by a command that failed.
 func explain(words string) error {
 	words = strings.TrimSpace(words)
-	if why := gotool.Unfetched(words); why != "" {
+	if why := cmp.Or(gotool.Unfetched(words), ownReason(words)); why != "" {
 		return &notBuilt{why, words}
 	}
 	// labrun test prints its notices first, and its error last. Only the error can have several lines.
@@ -41,6 +42,14 @@ func explain(words string) error {
 		return &notBuilt{strings.TrimSpace(why), words}
 	}
 	return errors.New(strings.TrimPrefix(strings.Join(strings.Fields(last), " "), "labrun: "))
+}
+
+// ownReason is gotool.Reason for the output of go itself. labrun test has already reduced that to its reason.
+func ownReason(words string) string {
+	if strings.Contains(words, "labrun: ") {
+		return ""
+	}
+	return gotool.Reason(words)
 }
 
 // inUsersTerms replaces the paths of a tree's copy in an error, because its reader knows only the tree.

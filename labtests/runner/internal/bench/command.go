@@ -96,11 +96,7 @@ func (p Preset) parse(args []string) (*options, error) {
 	namesImpls := false
 	flags.Visit(func(f *flag.Flag) { namesImpls = namesImpls || f.Name == "impl" })
 	o.addOwn = p.Short && o.lab != "" && !namesImpls
-	for name := range strings.SplitSeq(*impl, ",") {
-		if name = strings.TrimSpace(name); name != "" {
-			o.impls = append(o.impls, name)
-		}
-	}
+	o.impls = splitImpls(*impl)
 	switch {
 	case flags.NArg() > 0:
 		return nil, fmt.Errorf("unexpected argument %q: implementations are given with -impl", flags.Arg(0))

@@ -14,6 +14,7 @@ import (
 	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 	"pontoon.dev/labrun/internal/overlay/workspace"
+	"pontoon.dev/labrun/internal/shell"
 )
 
 // snapshotYear is the first year whose lab says how a Raft takes and delivers snapshots.
@@ -139,7 +140,7 @@ func keepDaemons(tree *labtree.Tree, dir string) (commands string, err error) {
 		if err := os.MkdirAll(filepath.Dir(kept), 0o777); err != nil {
 			return "", err
 		}
-		commands += fmt.Sprintf("cp %s %s || exit\n", shellQuote(fromTests), shellQuote(kept))
+		commands += shell.Join("cp", shell.Operand(fromTests), kept) + " || exit\n"
 	}
 	return commands, nil
 }
@@ -152,5 +153,3 @@ func workingDir(tree *labtree.Tree, work string) (string, error) {
 	}
 	return mirror.ReadWorkdir(tree.Src, tree.Dir).CopyTo(root)
 }
-
-func shellQuote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }

@@ -3,7 +3,6 @@ package checkcmd
 import (
 	"cmp"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"pontoon.dev/go-shim/lab/conformance/rig"
 	"pontoon.dev/go-shim/trace"
 
+	"pontoon.dev/labrun/internal/dirs"
 	"pontoon.dev/labrun/internal/explain"
 	"pontoon.dev/labrun/internal/explain/decode"
 	"pontoon.dev/labrun/internal/tracefile"
@@ -42,7 +42,7 @@ func asRule(rule explain.Rule) *rig.Rule {
 
 // traceFile returns the path of the trace in a run's directory, or "".
 func traceFile(dir string) string {
-	files, _ := filepath.Glob(filepath.Join(dir, "*"+trace.Extension)) // the pattern is valid
+	files := dirs.Matching(dir, "*"+trace.Extension)
 	if len(files) != 1 {
 		return ""
 	}

@@ -47,7 +47,10 @@ func ParseMixed(flags *flag.FlagSet, help string, args []string) (positional []s
 
 // TempDir is the real path of the directory for temporary files.
 func TempDir() (string, error) {
-	dir, err := filepath.EvalSymlinks(os.TempDir())
+	dir, err := filepath.Abs(os.TempDir())
+	if err == nil {
+		dir, err = filepath.EvalSymlinks(dir)
+	}
 	if err != nil {
 		return "", fmt.Errorf("the directory for temporary files is not usable: %w; set TMPDIR to one that is", err)
 	}

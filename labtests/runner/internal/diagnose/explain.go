@@ -42,7 +42,7 @@ func (t *Tracer) read(path string, first *trace.Trace, o explain.Options) (*read
 		return head, nil
 	}
 	until := first.Events[len(first.Events)-1].At.Seconds()
-	head.part, head.note = "the beginning", fmt.Sprintf("The trace is long, so Raft's rules were checked only up to %.4f s. To check all of it: labrun explain %s", until, path)
+	head.part, head.note = "the beginning", fmt.Sprintf("The trace is long, so Raft's rules were checked only up to %.4f s.\nTo check all of it: %s", until, passes.ExplainCommand(path))
 	last, err := tracefile.ReadLast(path, t.most/2)
 	if err != nil {
 		return head, nil // it has more events than labrun reads

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/dirs"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/seeds"
 	"pontoon.dev/labrun/internal/tracefile"
@@ -50,7 +51,7 @@ func (t *Tracer) replay(run *passes.Run, first *trace.Trace) *trace.Trace {
 	}
 	defer os.RemoveAll(dir)
 	repeat.(func(string))(dir)
-	files, _ := filepath.Glob(filepath.Join(dir, "*"+trace.Extension)) // the pattern is valid
+	files := dirs.Matching(dir, "*"+trace.Extension)
 	if len(files) != 1 || trace.Trim(files[0]) != nil {
 		return first
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/dirs"
 	"pontoon.dev/labrun/internal/explain"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/tracefile"
@@ -109,8 +110,8 @@ func (t *Tracer) End(run *passes.Run) {
 	defer os.RemoveAll(dir)
 	defer t.replays.Delete(dir)
 	earlier := run.Finding // of an abandoned attempt
-	files, err := filepath.Glob(filepath.Join(dir, "*"+trace.Extension))
-	if err != nil || len(files) == 0 {
+	files := dirs.Matching(dir, "*"+trace.Extension)
+	if len(files) == 0 {
 		return
 	}
 	brokeNewRule := !run.Failed() && t.unnoticed(run, dir)
@@ -150,12 +151,12 @@ func (t *Tracer) End(run *passes.Run) {
 		return
 	}
 	// What the hooks in the test do not see, such as a panic of a goroutine.
-	err = trace.AddFailure(path, run.Failure.Text, t.end(run))
+	err := trace.AddFailure(path, run.Failure.Text, t.end(run))
 	if t.ctx.Err() == nil {
 		t.explain(run)
 	}
 	if earlier != "" && earlierTrace != "" && (run.Cause == "" || run.Finding != earlier) {
-		abandoned := []string{"The abandoned attempt broke a rule: " + earlier, "for more: labrun explain " + earlierTrace}
+		abandoned := []string{"The abandoned attempt broke a rule: " + earlier, "for more: " + passes.ExplainCommand(earlierTrace)}
 		run.Explain(abandoned...)
 		run.Report = append(run.Report, abandoned...)
 	}

@@ -40,10 +40,14 @@ func compileService(t *testing.T, feature string) *service {
 	if err != nil {
 		t.Fatal(err)
 	}
+	flags, env, err := library.Link()
+	if err != nil {
+		t.Fatal(err)
+	}
 	s := &service{t, filepath.Join(t.TempDir(), "observer.test")}
-	args := append([]string{"test", "-c", "-o", s.program}, library.Flags()...)
+	args := append([]string{"test", "-c", "-o", s.program}, flags...)
 	cmd := exec.Command("go", append(args, "./internal/observer")...)
-	cmd.Dir, cmd.Env = filepath.Join(root, "go-shim"), gotool.Environ(append(library.Env(), "GOTOOLCHAIN=local")...)
+	cmd.Dir, cmd.Env = filepath.Join(root, "go-shim"), gotool.Environ(append(env, "GOTOOLCHAIN=local")...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -92,7 +92,9 @@ func compileIn(t *testing.T, raft replace.Raft, feature, lab string, real bool, 
 	if plan.Library() {
 		library, err := rustlib.Build(ctx, root, rustlib.Options{Feature: feature, Log: os.Stderr})
 		try(err)
-		settings, flags = append(settings, library.Env()...), append(flags, library.Flags()...)
+		linkFlags, linkEnv, err := library.Link()
+		try(err)
+		settings, flags = append(settings, linkEnv...), append(flags, linkFlags...)
 	}
 	env := gotool.Environ(append(settings, "GOTOOLCHAIN=local", "GOROOT="+goRoot)...)
 	_, err = plan.Verify(ctx, goPath, env, flags)

@@ -16,6 +16,7 @@ import (
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/diagnose"
+	"pontoon.dev/labrun/internal/dirs"
 	"pontoon.dev/labrun/internal/explain"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/tracefile"
@@ -111,11 +112,7 @@ func readTrace(paths []string) (*trace.Trace, error) {
 			return nil, err
 		}
 		if info.IsDir() {
-			found, err := filepath.Glob(filepath.Join(path, "*"+trace.Extension))
-			if err != nil {
-				return nil, err
-			}
-			files = append(files, found...)
+			files = append(files, dirs.Matching(path, "*"+trace.Extension)...)
 		} else {
 			files = append(files, path)
 		}

@@ -34,7 +34,7 @@ func Unfetched(words string) string {
 	return ""
 }
 
-var relative = regexp.MustCompile(`(?m)^(\.\.?/\S*\.go):`)
+var relative = regexp.MustCompile(`(?m)^(\.\.?/.*?\.go):`)
 
 // Absolute puts whole paths into what the compiler has printed: its own are from
 // dir, where go ran, and its reader is somewhere else.

@@ -70,8 +70,12 @@ func newLab(ctx context.Context, o *options, work string) (*lab, error) {
 	if err != nil {
 		return nil, err
 	}
-	env := gotool.Environ(append(append(plan.Env(), library.Env()...), "GOTOOLCHAIN=local")...)
-	flags := append(plan.Flags(), library.Flags()...)
+	linkFlags, linkEnv, err := library.Link()
+	if err != nil {
+		return nil, err
+	}
+	env := gotool.Environ(append(append(plan.Env(), linkEnv...), "GOTOOLCHAIN=local")...)
+	flags := append(plan.Flags(), linkFlags...)
 	if _, err := plan.Verify(ctx, goPath, env, flags); err != nil {
 		return nil, err
 	}

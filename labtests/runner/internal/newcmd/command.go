@@ -17,7 +17,7 @@ import (
 
 	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/cli"
-	"pontoon.dev/labrun/internal/testcmd"
+	"pontoon.dev/labrun/internal/shell"
 	"pontoon.dev/labrun/internal/textbook"
 )
 
@@ -66,7 +66,7 @@ func Command(_ context.Context, args []string) error {
 		return err
 	}
 	fmt.Printf("Created a Rust Raft without a solution in %s. Read its README.md, and then run:\n\n", dir)
-	fmt.Printf("    %s\n    labrun test 3A\n", testcmd.CommandLine([]string{"cd", dir}))
+	fmt.Printf("    %s\n    labrun test 3A\n", shell.Join("cd", shell.Operand(dir)))
 	if _, err := exec.LookPath("cargo"); err != nil {
 		fmt.Fprintln(os.Stderr, "\nlabrun: the tests need cargo, which is not on PATH: install Rust from https://rustup.rs")
 	}
@@ -82,7 +82,7 @@ func writeTextbook(dir string) error {
 		return err
 	}
 	fmt.Printf("Created the textbook Raft in %s. To run the bundled tests on it:\n\n", dir)
-	fmt.Printf("    %s\n", testcmd.CommandLine([]string{"labrun", "test", "-impl", dir}))
+	fmt.Printf("    %s\n", shell.Join("labrun", "test", "-impl", dir))
 	return nil
 }
 

@@ -54,7 +54,7 @@ func (o *Overlay) Verify(ctx context.Context, goPath string, env, flags []string
 			return "", fmt.Errorf("package %s needs %s, which is not in GOPATH, and go does not download packages for a lab with GOPATH imports: copy it to %s",
 				o.Name, match[1], filepath.Join(cmp.Or(o.Tree.GoPath, "$GOPATH"), "src", match[1]))
 		}
-		if why := gotool.Unfetched(words.String()); why != "" {
+		if why := cmp.Or(gotool.Unfetched(words.String()), gotool.Reason(words.String())); why != "" {
 			return "", fmt.Errorf("package %s %s does not load: %s", o.Name, o.With(), why)
 		}
 		return "", fmt.Errorf("go cannot load package %s %s (%w; %s):\n%s", o.Name, o.With(), err, o.Describe(), words.Bytes())

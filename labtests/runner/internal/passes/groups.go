@@ -114,7 +114,7 @@ func (g *group) findings(text *strings.Builder, explained map[string]string) {
 		finding := run.Cause
 		if explained[run.Cause] == "" {
 			explained[run.Cause] = run.Test
-			finding = fmt.Sprintf("%s\n      for more: labrun explain %s", run.Finding, run.Trace)
+			finding = fmt.Sprintf("%s\n      for more: %s", run.Finding, ExplainCommand(run.Trace))
 		}
 		fmt.Fprintf(text, "    in %s: %s\n", plural(times[run.Cause], "trace"), finding)
 	}
@@ -162,7 +162,7 @@ func (r *Report) unnoticed(text *strings.Builder) {
 		for _, line := range run.FindingLines {
 			fmt.Fprintf(text, "      %s\n", line)
 		}
-		fmt.Fprintf(text, "    for more: labrun explain %s\n", run.Trace)
+		fmt.Fprintf(text, "    for more: %s\n", ExplainCommand(run.Trace))
 		run.repeat(text)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"pontoon.dev/labrun/internal/shell"
 )
 
 // Keeper keeps what there is of failed runs in a directory, which it makes for
@@ -106,7 +108,12 @@ func appendReport(log []byte, r *Run) []byte {
 	if r.Trace == "" {
 		return log
 	}
-	return fmt.Appendf(log, "\nlabrun: for other views of the trace: labrun explain %s\n", r.Trace)
+	return fmt.Appendf(log, "\nlabrun: for other views of the trace: %s\n", ExplainCommand(r.Trace))
+}
+
+// ExplainCommand returns the shell command that explains a trace.
+func ExplainCommand(trace string) string {
+	return shell.Join("labrun", "explain", shell.Operand(trace))
 }
 
 // TestOutput returns a log without the explanation at its end.

@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -99,13 +100,15 @@ func Ready(root string) bool {
 	if err != nil {
 		return false
 	}
-	// Cargo lists the library's sources as a rule for make. A path with a space is not found, and counts as unchanged.
+	// Cargo lists the library's sources as a rule for make, with a backslash before a space in a path.
 	rule, _ := os.ReadFile(filepath.Join(release, "libpontoon.d"))
-	return !slices.ContainsFunc(strings.Fields(string(rule)), func(path string) bool {
-		source, err := os.Stat(path)
+	return !slices.ContainsFunc(wordOfRule.FindAllString(string(rule), -1), func(path string) bool {
+		source, err := os.Stat(strings.ReplaceAll(path, `\ `, " "))
 		return err == nil && strings.HasSuffix(path, ".rs") && source.ModTime().After(built.ModTime())
 	})
 }
+
+var wordOfRule = regexp.MustCompile(`(\\ |\S)+`)
 
 // find returns the library that is bundled with labrun.
 func find(root string, o Options) (Library, error) {
@@ -177,50 +180,4 @@ func hashFile(path string) (string, error) {
 		return "", err
 	}
 	return hex.EncodeToString(hash.Sum(nil)), nil
-}
-
-// Flags are go's flags for a program with this library. The tag makes the shim
-// name no library itself. The hash is there because go's caches look at flags
-// and Go files, but not into a library: without it a changed one is not linked.
-func (l Library) Flags() []string {
-	ldflags := "-ldflags=-X pontoon.dev/go-shim/internal/core.LibHash=" + l.Hash
-	if l.fitsFlags() {
-		ldflags += ` -extldflags "` + l.linkerArguments() + `"`
-	}
-	return []string{"-tags=pontoon_external", ldflags}
-}
-
-// Env is what go needs in the environment to link the library. It has the library only if Flags cannot,
-// because go repeats CGO_LDFLAGS for each cgo package, and Apple's linker warns about duplicate libraries.
-func (l Library) Env() []string {
-	if l.fitsFlags() {
-		return []string{"CGO_ENABLED=1"}
-	}
-	return []string{"CGO_ENABLED=1", strings.TrimSpace("CGO_LDFLAGS=" + l.linkerArguments() + " " + os.Getenv("CGO_LDFLAGS"))}
-}
-
-// fitsFlags reports whether the library's path can be quoted twice. go has no escape for a quotation mark.
-func (l Library) fitsFlags() bool { return !strings.ContainsAny(l.Path, `'"`) }
-
-func (l Library) linkerArguments() string {
-	switch {
-	case !strings.HasSuffix(l.Path, ".a"):
-		return quote(l.Path) + " " + quote("-Wl,-rpath,"+filepath.Dir(l.Path))
-	case runtime.GOOS == "darwin":
-		return quote(l.Path) // libSystem has the rest
-	default:
-		return quote(l.Path) + " -lm -ldl -lpthread"
-	}
-}
-
-// quote quotes a flag as go splits CGO_LDFLAGS: at spaces, but for those in
-// quotes.
-func quote(flag string) string {
-	if !strings.ContainsAny(flag, " \t'\"") {
-		return flag
-	}
-	if strings.Contains(flag, "'") {
-		return `"` + flag + `"`
-	}
-	return "'" + flag + "'"
 }

@@ -115,17 +115,22 @@ func TestLinkFlags(t *testing.T) {
 	t.Setenv("CGO_LDFLAGS", "-lmine")
 	system := map[string]string{"linux": " -lm -ldl -lpthread"}[runtime.GOOS]
 	for path, want := range map[string]string{
-		"/p/libpontoon.a":       `-extldflags "/p/libpontoon.a` + system + `" CGO_ENABLED=1`,
 		"/my p/libpontoon.a":    `-extldflags "'/my p/libpontoon.a'` + system + `" CGO_ENABLED=1`,
-		"/p/libpontoon.so":      `-extldflags "/p/libpontoon.so -Wl,-rpath,/p" CGO_ENABLED=1`,
-		"/my p/libpontoon.so":   `-extldflags "'/my p/libpontoon.so' '-Wl,-rpath,/my p'" CGO_ENABLED=1`,
-		"/p/libpontoon.a.dylib": `-extldflags "/p/libpontoon.a.dylib -Wl,-rpath,/p" CGO_ENABLED=1`,
+		"/p,q/libpontoon.so":    `-extldflags '/p,q/libpontoon.so -Xlinker -rpath -Xlinker /p,q' CGO_ENABLED=1`,
+		"/my p/libpontoon.so":   `-extldflags "'/my p/libpontoon.so' -Xlinker -rpath -Xlinker '/my p'" CGO_ENABLED=1`,
+		"/p/libpontoon.a.dylib": `-extldflags '/p/libpontoon.a.dylib -Xlinker -rpath -Xlinker /p' CGO_ENABLED=1`,
 		"/my p's/libpontoon.a":  `LibHash= CGO_ENABLED=1 CGO_LDFLAGS="/my p's/libpontoon.a"` + system + " -lmine",
 	} {
-		library := Library{Path: path}
-		if got := strings.Join(append(library.Flags(), library.Env()...), " "); !strings.HasSuffix(got, want) {
-			t.Errorf("%s: %s", path, got)
+		flags, env, err := Library{Path: path}.Link()
+		if got := strings.Join(append(flags, env...), " "); err != nil || !strings.HasSuffix(got, want) {
+			t.Errorf("%s: %s, %v", path, got, err)
 		}
+	}
+	if _, _, err := (Library{Path: `/my "p's"/libpontoon.a`}).Link(); err == nil {
+		t.Error("a path that go cannot quote was accepted")
+	}
+	if _, _, err := (Library{Path: "/p:q/libpontoon.so"}).Link(); (err != nil) != (runtime.GOOS == "linux") {
+		t.Errorf("a colon in the rpath: %v", err)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/plugin"
 	"pontoon.dev/labrun/internal/rustlib"
+	"pontoon.dev/labrun/internal/shell"
 )
 
 // begin plans the run, announces it and checks the tools. It adds no
@@ -150,8 +151,12 @@ func (s *session) load(ctx context.Context) error {
 	settings := s.overlay.Env()
 	s.flags = s.overlay.Flags()
 	if s.library != nil {
-		settings = append(settings, s.library.Env()...)
-		s.flags = append(s.flags, s.library.Flags()...)
+		flags, env, err := s.library.Link()
+		if err != nil {
+			return err
+		}
+		settings = append(settings, env...)
+		s.flags = append(s.flags, flags...)
 	}
 	if s.plugin != nil {
 		// The adapter keeps the original path, so that Go's build cache still has it next time.
@@ -172,7 +177,7 @@ func (s *session) load(ctx context.Context) error {
 	}
 	s.env = gotool.Environ(slices.Concat(settings, []string{"GOTOOLCHAIN=local"})...)
 	if s.verbose {
-		fmt.Fprintf(os.Stderr, "labrun: in %s: %s\n", s.overlay.Dir, strings.Join(settings, " "))
+		fmt.Fprintf(os.Stderr, "labrun: in %s: %s\n", s.overlay.Dir, shell.Assignments(settings...))
 	}
 	var err error
 	s.pkg, err = s.overlay.Verify(ctx, s.goPath, s.env, s.flags)

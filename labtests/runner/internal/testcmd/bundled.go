@@ -11,6 +11,7 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay/replace"
+	"pontoon.dev/labrun/internal/shell"
 )
 
 // otherYearAdvice is for a user who has copied the course's files over the bundled ones.
@@ -73,7 +74,7 @@ func goTestCommand(tree *labtree.Tree) string {
 		if tree.LacksSrc() {
 			return "labrun test"
 		}
-		return "GO111MODULE=off GOPATH=" + shellWord(tree.GoPath) + " go test"
+		return shell.Assignments("GO111MODULE=off", "GOPATH="+tree.GoPath) + " go test"
 	case labtree.Relative:
 		return "GO111MODULE=off go test"
 	default:

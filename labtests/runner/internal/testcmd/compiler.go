@@ -31,6 +31,9 @@ func (s *session) compileFailed(ctx context.Context, err error, what, dir, outpu
 		return err
 	}
 	head := what + cli.NotCompiling + s.overlay.With()
+	if why := gotool.Reason(output); why != "" {
+		return &compileError{head, why}
+	}
 	if !s.overlay.Raft.Own() {
 		head += "; " + s.overlay.Describe()
 	}

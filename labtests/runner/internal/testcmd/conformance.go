@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"pontoon.dev/labrun/internal/checkout"
@@ -13,6 +12,7 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/shell"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -181,12 +181,9 @@ func (s *session) loadScenarios(ctx context.Context, b *Binary, year int) (err e
 
 // CommandLine quotes a command of labrun for a shell, with the mutant that is in effect.
 func CommandLine(words []string) string {
-	var quoted []string
+	line := shell.Join(words[0], words[1:]...)
 	if mutant := os.Getenv("PONTOON_MUTANT"); mutant != "" {
-		quoted = append(quoted, "PONTOON_MUTANT="+shellWord(mutant))
+		return shell.Assignments("PONTOON_MUTANT="+mutant) + " " + line
 	}
-	for _, word := range words {
-		quoted = append(quoted, shellWord(word))
-	}
-	return strings.Join(quoted, " ")
+	return line
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"pontoon.dev/labrun/internal/dirs"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/virtual"
@@ -85,11 +86,7 @@ func (s *session) mapReduceTests(ctx context.Context, tree *labtree.Tree) (once 
 // buildMapReduce builds the programs and the applications that the tests of 2026 start.
 func (s *session) buildMapReduce(ctx context.Context) error {
 	for pattern, mode := range map[string][2]string{"main/mr*.go": {"default", ""}, "mrapps/*.go": {"plugin", ".so"}} {
-		files, err := filepath.Glob(filepath.Join(s.overlay.Tree.Src, pattern))
-		if err != nil {
-			return err
-		}
-		for _, file := range files {
+		for _, file := range dirs.Matching(s.overlay.Tree.Src, pattern) {
 			dir, name := filepath.Split(file)
 			program := strings.TrimSuffix(name, ".go") + mode[1]
 			if err := s.buildProgram(ctx, dir, "-buildmode="+mode[0], "-o", program, name); err != nil {

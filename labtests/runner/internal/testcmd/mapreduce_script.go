@@ -17,6 +17,7 @@ import (
 
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/shell"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -78,8 +79,12 @@ func (r *script) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	flags, err := r.goFlags()
+	if err != nil {
+		return err
+	}
 	timed, stop := context.WithTimeout(ctx, cmp.Or(r.timeout, realTimeout))
-	cmd := gotool.Command(timed, r.dir, append(r.env, path, r.goFlags(), "TESTS="+strings.Join(r.sel.Names, " ")), "bash", "-c", r.command)
+	cmd := gotool.Command(timed, r.dir, append(r.env, path, flags, "TESTS="+strings.Join(r.sel.Names, " ")), "bash", "-c", r.command)
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // bash ignores milder ones
 	out, in := io.Pipe()
 	cmd.Stdout, cmd.Stderr = in, in
@@ -177,20 +182,18 @@ func foreground(dir string) (string, error) {
 		if err != nil {
 			continue
 		}
-		text := fmt.Sprintf("#!/bin/sh\nexec %q --foreground \"$@\"\n", program)
+		text := fmt.Sprintf("#!/bin/sh\nexec %s --foreground \"$@\"\n", shell.Quote(program))
 		if err := errors.Join(os.MkdirAll(dir, 0o777), os.WriteFile(filepath.Join(dir, name), []byte(text), 0o777)); err != nil {
 			return "", err
 		}
 	}
-	return "PATH=" + dir + string(os.PathListSeparator) + os.Getenv("PATH"), nil
+	path, err := gotool.PathWith(dir)
+	return "PATH=" + path, err
 }
 
 // goFlags gives every go that a script starts the flags that the tests are compiled with.
 // Without debugging information programs are linked much faster.
-func (s *session) goFlags() string {
-	flags := "GOFLAGS=-vet=off -buildvcs=false -ldflags=-w"
-	for _, flag := range s.flags {
-		flags += " '" + flag + "'"
-	}
-	return flags
+func (s *session) goFlags() (string, error) {
+	flags, err := gotool.JoinFlags(append([]string{"-vet=off", "-buildvcs=false", "-ldflags=-w"}, s.flags...)...)
+	return "GOFLAGS=" + flags, err
 }

@@ -17,6 +17,7 @@ import (
 	"pontoon.dev/labrun/internal/oneprocess"
 	"pontoon.dev/labrun/internal/overlay"
 	"pontoon.dev/labrun/internal/progress"
+	"pontoon.dev/labrun/internal/shell"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -120,7 +121,7 @@ func (s *session) buildProgram(ctx context.Context, dir string, args ...string) 
 	}
 	args = slices.Concat([]string{"build", "-buildvcs=false"}, s.flags, args)
 	if s.verbose {
-		fmt.Fprintf(os.Stderr, "labrun: in %s: %s %q\n", dir, s.goPath, args)
+		fmt.Fprintf(os.Stderr, "labrun: in %s: %s\n", dir, shell.Join(s.goPath, args...))
 	}
 	cmd := gotool.Command(ctx, dir, s.env, s.goPath, args...)
 	var output strings.Builder

@@ -4,16 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"github.com/google/pprof/profile"
+
+	"pontoon.dev/labrun/internal/dirs"
+	"pontoon.dev/labrun/internal/shell"
 )
 
 // mergeProfiles adds the CPU profiles in a directory, one for each run, to the file of -cpuprofile.
 func (s *session) mergeProfiles(dir string) error {
-	files, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is valid
 	var all []*profile.Profile
-	for _, file := range files {
+	for _, file := range dirs.Matching(dir, "*") {
 		// A process that panics leaves an empty file.
 		if data, err := os.ReadFile(file); err == nil && len(data) > 0 {
 			if p, err := profile.ParseData(data); err == nil {
@@ -36,6 +37,6 @@ func (s *session) mergeProfiles(dir string) error {
 	if err != nil {
 		return fmt.Errorf("-cpuprofile: %w", err)
 	}
-	fmt.Fprintf(os.Stderr, "labrun: to see the CPU profile: go tool pprof -top -cum %s\n", shellWord(s.cpuProfile))
+	fmt.Fprintf(os.Stderr, "labrun: to see the CPU profile: go tool pprof -top -cum %s\n", shell.Quote(shell.Operand(s.cpuProfile)))
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -199,21 +198,5 @@ func (s *session) repeatCommand(test string, seed uint64) string {
 	if slices.ContainsFunc(s.tree.Tests, func(other labtree.Test) bool { return other.Name != test && strings.Contains(other.Name, test) }) {
 		pattern = "^" + test + "$"
 	}
-	words = slices.Concat(words, s.repeated, []string{"-run", pattern, "-seed", fmt.Sprint(seed)})
-	for i, word := range words {
-		words[i] = shellWord(word)
-	}
-	if mutant := os.Getenv("PONTOON_MUTANT"); mutant != "" {
-		words = slices.Insert(words, 0, "PONTOON_MUTANT="+shellWord(mutant))
-	}
-	return strings.Join(words, " ")
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:,+@-]+$`)
-
-func shellWord(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	return CommandLine(slices.Concat(words, s.repeated, []string{"-run", pattern, "-seed", fmt.Sprint(seed)}))
 }

@@ -249,7 +249,11 @@ func (w *writer) unchecked(v View) {
 		notices = append(notices, "The recording reached its size limit at "+w.end()+", before the test ended. Later events are missing.")
 	}
 	for _, notice := range notices {
-		w.wrap("", notice)
+		if strings.Contains(notice, ": labrun explain ") { // a command stays in one piece
+			w.line("%s", notice)
+		} else {
+			w.wrap("", notice)
+		}
 		w.rules = someRules
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 
+	"pontoon.dev/labrun/internal/dirs"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 	"pontoon.dev/labrun/internal/virtual"
 )
@@ -25,8 +26,7 @@ var checkerCode = regexp.MustCompile(`Step:|func ` + cacheSearch)
 // After concurrent appends, the search of the checker's cache takes far longer than the steps, so
 // it is charged too. Since 2025 the checker is outside the tree, and the labs have no appends.
 func paceChecker(plan *rewrite.Plan) {
-	paths, _ := filepath.Glob(filepath.Join(plan.Tree.Src, "*", "*.go"))
-	for _, path := range paths {
+	for _, path := range dirs.Matching(plan.Tree.Src, "*/*.go") {
 		dir, name := filepath.Dir(path), filepath.Base(path)
 		text, err := os.ReadFile(path)
 		if err != nil || !checkerCode.Match(text) || !rewrite.IsBuilt(dir, name) {

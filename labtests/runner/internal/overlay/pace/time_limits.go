@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"pontoon.dev/labrun/internal/dirs"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 	"pontoon.dev/labrun/internal/timelimit"
 	"pontoon.dev/labrun/internal/virtual"
@@ -23,8 +24,7 @@ func markTimeLimits(plan *rewrite.Plan) {
 		p := parse(f)
 		p.markTimeLimits(func(name string) bool { return isHarnessDir(f.Dir) || p.IsHarness(name) })
 	}
-	dirs, _ := filepath.Glob(filepath.Join(plan.Tree.Src, "*"))
-	for _, dir := range dirs {
+	for _, dir := range dirs.Matching(plan.Tree.Src, "*") {
 		if !isHarnessDir(dir) || slices.ContainsFunc(tested, func(f *rewrite.Files) bool { return f.Dir == dir }) {
 			continue
 		}

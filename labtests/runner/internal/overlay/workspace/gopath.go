@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"pontoon.dev/labrun/internal/cli"
+	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 )
 
@@ -51,11 +52,12 @@ func linkInGopath(gopath, importPath, target string) error {
 
 // gopathEnv appends the user's GOPATH to dirs, for packages from outside the tree. It
 // leaves out an entry that contains the tree, in which relative imports would fail.
-func gopathEnv(tree *labtree.Tree, dirs ...string) []string {
+func gopathEnv(tree *labtree.Tree, dirs ...string) ([]string, error) {
 	for _, dir := range filepath.SplitList(build.Default.GOPATH) {
 		if real, err := filepath.EvalSymlinks(dir); err == nil && filepath.IsAbs(real) && !labtree.Within(filepath.Join(real, "src"), tree.Src) {
 			dirs = append(dirs, real)
 		}
 	}
-	return []string{"GOPATH=" + strings.Join(dirs, string(os.PathListSeparator)), "GO111MODULE=off", "GOWORK=off", goFlags}
+	gopath, err := gotool.JoinDirs("GOPATH", dirs...)
+	return []string{"GOPATH=" + gopath, "GO111MODULE=off", "GOWORK=off", goFlags}, err
 }

@@ -43,16 +43,19 @@ func Write(tree *labtree.Tree, shim, work string, imports []string) (env []strin
 	if needed {
 		gopath, err = link(shim, ShimModule, gopath)
 	}
-	if tree.Layout == labtree.Relative {
-		// Relative imports work only outside of GOPATH.
-		return gopathEnv(tree, gopath), err
-	}
 	if err != nil {
 		return nil, err
 	}
+	if tree.Layout == labtree.Relative {
+		// Relative imports work only outside of GOPATH.
+		return gopathEnv(tree, gopath)
+	}
 	own, err := GoPath(tree, filepath.Join(work, treeGoPath))
+	if err != nil {
+		return nil, err
+	}
 	// The tree comes second: go install would write to the first.
-	return gopathEnv(tree, gopath, own), err
+	return gopathEnv(tree, gopath, own)
 }
 
 const treeGoPath = "tree-gopath"
