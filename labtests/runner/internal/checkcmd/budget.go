@@ -29,7 +29,8 @@ func (b *budget) spent() bool { return b != nil && b.left() < shortestRun }
 // because a Raft that stalls or retries without a pause makes them far more costly. The zero value sets no limit.
 type share time.Duration
 
-// The multiples of a share at which a phase ends. Neither decides whether the check passes.
+// The multiples of a share at which a phase ends, once the check has failed. With -run there is no share.
+// Neither decides whether the check passes.
 const (
 	searchShare = 1.9
 	shrinkShare = 2.3

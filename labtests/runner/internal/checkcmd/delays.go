@@ -14,7 +14,8 @@ import (
 const undelayedSeeds = 8
 
 // noteDelays adds a note to a finding whose scenario passes when labrun delays no goroutine. It names no line,
-// because it has isolated none. A finding that needs no delay usually costs one run.
+// because it has isolated none. The finding still counts, because a correct Raft tolerates the delays. A finding that
+// needs no delay usually costs one run.
 func (r *runner) noteDelays(ctx context.Context, f *Finding) {
 	if !f.delayed {
 		return

@@ -29,7 +29,7 @@ type Finding struct {
 	Blocked  string      `json:"blocked_call,omitempty"` // the method that did not return
 	Line     string      `json:"line,omitempty"`         // at which the fault showed, such as raft.go:80
 	Details  []string    `json:"details,omitempty"`
-	Lines    []string    `json:"lines,omitempty"` // the Raft's lines in the step under test, or its held locks
+	Lines    []string    `json:"lines,omitempty"` // the Raft's lines in the step under test, or its held locks; a send on applyCh is listed when it was received
 	Also     []string    `json:"also,omitempty"`  // other scenarios with this finding
 	Replay   string      `json:"replay,omitempty"`
 	Page     string      `json:"page,omitempty"`

@@ -10,7 +10,7 @@ import (
 	"pontoon.dev/go-shim/lab/conformance"
 )
 
-// maxShrinkRuns limits the runs that shorten one schedule.
+// maxShrinkRuns limits the runs that shorten one schedule. For a race, steps that only shift the timing can remain.
 const maxShrinkRuns = 60
 
 // shrink leaves out the steps of a random schedule that its fault does not need. It returns the finding of the
