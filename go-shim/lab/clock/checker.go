@@ -11,7 +11,7 @@ import (
 // accept the history when it expires. The checker therefore sleeps for the CPU time that it uses.
 // Too high a charge would accept histories that the checker rejects in real time.
 
-// A seeded run estimates the checker's CPU time from these measured costs.
+// A seeded run estimates the checker's CPU time from these costs, which were measured on three histories.
 const (
 	stepCost       = time.Microsecond
 	comparisonCost = 30 * time.Nanosecond

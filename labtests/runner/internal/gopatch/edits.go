@@ -55,6 +55,8 @@ var seedEdits = []edit{
 	// Real CPU time differs between runs, so package clock throttles by an estimate. Labs spend
 	// most of their time in gob, for RPCs and persistence: per message, byte, interface value and
 	// struct. gob writes an interface value as a message into the buffer of the enclosing one.
+	// The estimate is 0.7 to 1.7 times the measured CPU time of the key/value tests on seven public
+	// solutions (untraced, linux-amd64, Go 1.26).
 	importRuntime("encoding/gob/encoder.go", "gob"),
 	before("encoding/gob/encoder.go", "message := b.Bytes()\n",
 		"if _, nested := w.(*encBuffer); nested { pontoonruntime.PontoonCharge(1000) } else { pontoonruntime.PontoonCharge(12000 + 2*b.Len()) }"),
