@@ -9,6 +9,13 @@
 // from a random seed. Recording never blocks, yields or draws a random number, so it does not
 // change the test's behavior.
 //
+// # Limits
+//
+// An assignment in the header of a for, switch or else if statement is recorded without its line. Only the
+// conditions of if statements are recorded, and for a rejection only those in the handler itself. The holder of
+// a mutex is unknown if it used a try-lock. A service's state is the struct whose method receives from applyCh,
+// and the service's structs that it contains.
+//
 // # Goroutines
 //
 // The package starts no goroutines. A deterministic test runs one goroutine at a time, so the
