@@ -14,7 +14,8 @@ import (
 )
 
 // traceRaft instruments a Raft's constructors and the methods that the harness calls.
-// It returns false if there is no constructor.
+// A constructor may have any name, but must be a function of the package with the four parameters of Make.
+// traceRaft returns false if there is none.
 func (p *parsed) traceRaft(raft Options) bool {
 	constructed := false
 	p.EachFunction(func(file string, fn *ast.FuncDecl) {
