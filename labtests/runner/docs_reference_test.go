@@ -43,7 +43,7 @@ var optionKinds = []struct {
 	}, {
 		"make variable",
 		regexp.MustCompile("(?m)(?:`|^|\\$ )make [^`\n]*"), regexp.MustCompile(` ([A-Z_]+)=`),
-		regexp.MustCompile(`^Makefile$|\.mk$`), regexp.MustCompile(`\$\((?:value |call home,)?([A-Z_]+)\)`),
+		regexp.MustCompile(`^Makefile$|\.mk$`), regexp.MustCompile(`\$\((?:value |call (?:home|path|option,-\w+),)?([A-Z_]+)\)`),
 	}, {
 		"simulator flag",
 		regexp.MustCompile("(?:pontoon-sim [^`\n]*?-- |SEARCH=\")[^`\n]*"), regexp.MustCompile(`--([a-z]+)`),

@@ -43,13 +43,13 @@ func TestFailureInOddDirectoriesKeepsItsCause(t *testing.T) {
 	l := textbookLab(t, 2023, "args, &votes)", "args, new(int))")
 	l.moveToOddDirectories()
 	out := filepath.Join(t.TempDir(), oddName)
-	code, screen, words := l.in(".", nil, "test", "-lab", l.dir, "-run", "InitialElection", "-seed", "1", "-out", out)
-	if code != 1 || !strings.Contains(screen, "Cause:") || !strings.Contains(screen, "timeline") {
+	code, screen, words := l.in(".", nil, "test", "-lab", l.dir, "-run", "Smoke2A", "-seed", "1", "-out", out)
+	if code != 1 || !strings.Contains(screen, "(votes-unused)") || !strings.Contains(screen, "timeline") {
 		t.Fatalf("exit code %d\n%s%s", code, screen, words)
 	}
-	log := read(t, filepath.Join(out, "TestInitialElection2A-001.log"))
+	log := read(t, filepath.Join(out, "TestSmoke2A-001.log"))
 	for _, line := range []string{regexp.MustCompile(`labrun explain .*`).FindString(log), shell.Join("labrun", "explain", out)} {
-		if _, report, words := l.paste(line); !strings.Contains(report, "TestInitialElection2A") {
+		if _, report, words := l.paste(line); !strings.Contains(report, "TestSmoke2A") {
 			t.Errorf("%s\n%s%s", line, report, words)
 		}
 	}

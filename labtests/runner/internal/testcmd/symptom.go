@@ -17,7 +17,7 @@ type symptom struct {
 
 var (
 	panicLine     = regexp.MustCompile(`panic: |fatal error: `)
-	panicPosition = regexp.MustCompile(`^(.*) at (?:\S*/)?(\S+\.go:\d+)`)
+	panicPosition = regexp.MustCompile(`^(.*) at (?:.*/)?(\S+\.go:\d+)`)
 	testMessage   = regexp.MustCompile(`(?m)^\s*(?:\S+\.go:\d+: |` + virtual.Fatal + `)(.*)$`)
 	number        = regexp.MustCompile(`0x[0-9a-f]+|\d+`)
 )

@@ -33,7 +33,7 @@ func isIndexPanic(c *model.Cluster) bool {
 }
 
 // The message of a shared library's failure names the server and the call.
-var negativeIndex, ofLibrary = regexp.MustCompile(`\[:?-\d+`), regexp.MustCompile(`^panic: \S+\.(so|dylib) `)
+var negativeIndex, ofLibrary = regexp.MustCompile(`\[:?-\d+`), regexp.MustCompile(`^panic: (\S+|/.+)\.(so|dylib) `)
 
 // indexPanic is what was recorded about an index that was out of range.
 type indexPanic struct {
