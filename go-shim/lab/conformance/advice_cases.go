@@ -33,15 +33,14 @@ func deniedRival(c *rig.Cluster) {
 
 // rejectedHeartbeats keeps delivering a request that an empty follower must reject, because of its prevLogIndex.
 func rejectedHeartbeats(c *rig.Cluster) {
-	first, followers := running(c, c.Servers[:2]...)
-	leader, empty := followers[0], c.Servers[2]
-	c.Step("%v is elected by %v.", leader, first)
-	appoint(c, rig.Pass, leader, first)
-	c.Sleep(instant)
-	c.Require(leader.Leads, leaderChanged)
+	_, leader, empty, _ := lagging(c, 1)
+	c.Step("%v is elected by %v. Its heartbeats are delayed.", leader, empty)
+	appoint(c, rig.VotesOnly, leader, empty)
+	c.Sleep(heartbeat / 2)
 	r := appendEntries.lostRequest(c, leader, empty)
 	c.Crash(c.Servers...)
-	c.Test("%v starts with an empty log. It keeps receiving a request of %v that does not continue that log.", empty, leader)
+	c.Wipe(empty)
+	c.Test("%v starts again with an empty log. It keeps receiving a request of %v that does not continue that log.", empty, leader)
 	c.Boot(empty)
 	c.Repeat(r)
 	if !c.Within(heartbeat, func() bool { return empty.Term >= r.Term }) && !lacksTerm(r) {

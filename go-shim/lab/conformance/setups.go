@@ -66,7 +66,7 @@ func forkFrom(c *rig.Cluster, first *rig.Server, stale, committed int) fork {
 		c.Step("%v is elected in term %d, and commits %d of its own commands with %v.", leader, leader.Term, committed, f.voter)
 		commit(c, leader, committed, leader, f.voter)
 	}
-	c.Require(firstApplied(f.stale) == nil, "an isolated leader committed a command")
+	requireUncommitted(c, f.stale...)
 	return f
 }
 

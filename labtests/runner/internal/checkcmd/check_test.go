@@ -40,8 +40,8 @@ func TestRaftWithPreVoteReachesMostScenarios(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := "as with PreVote: random-timeouts, vote-after-stepping-down, higher-term-vote-reply and 2 more Random"
-	if report.count(passed) != len(conformance.Scenarios)-5 || !strings.Contains(printed(report), want) {
+	want := "as with PreVote: random-timeouts, vote-after-stepping-down, higher-term-vote-reply and 3 more Random"
+	if report.count(passed) != len(conformance.Scenarios)-6 || !strings.Contains(printed(report), want) {
 		t.Error(printed(report))
 	}
 }
