@@ -46,26 +46,27 @@ func (d *Document) heartbeatRemark(yours int) string {
 
 // pollingRemark returns a sentence if the servers are idle for most of each command, and otherwise "".
 func (d *Document) pollingRemark(r Row, yours int) string {
-	latency := r.Cells[yours].Values[MedianLatency.Key]
-	cpu, ok := r.Cells[yours].value(CPU.Key)
-	cpu /= 1000
-	isMostlyIdle := ok && cpu > 0 && latency-cpu >= max(cpu, shortestPollMS)
-	// A slow network or a busy machine delays the other Rafts too.
-	isCommon := len(d.references(r, yours)) > 0 && !d.isSlower(r, yours)
-	if !isMostlyIdle || isCommon {
+	// A slow network or a busy machine makes other Rafts wait too.
+	waitsAsLong := func(other int) bool { return r.Cells[other].isMostlyIdle() && !r.isSlower(yours, other) }
+	if !r.Cells[yours].isMostlyIdle() || slices.ContainsFunc(d.references(r, yours), waitsAsLong) {
 		return ""
 	}
+	values := r.Cells[yours].Values
 	return fmt.Sprintf("A command takes %s ms, but only %s ms of CPU time, so it probably waits for a timer, such as the time.Sleep of a polling loop. %s",
-		rounded(latency), rounded(cpu), timerAdvice)
+		rounded(values[MedianLatency.Key]), rounded(values[CPU.Key]/1000), timerAdvice)
 }
 
-// isSlower reports whether a Raft takes much longer for a command than one with which it is compared.
-func (d *Document) isSlower(r Row, yours int) bool {
-	return slices.ContainsFunc(d.references(r, yours), func(other int) bool {
-		equal, _ := r.equalWork(yours, other)
-		ratio, ok := equal.quotient(yours, other, MedianLatency.Key)
-		return ok && ratio.value >= slowFactor
-	})
+// isMostlyIdle reports whether most of a command's latency is not CPU time, and is long enough for a timer.
+func (c Cell) isMostlyIdle() bool {
+	cpuMS := c.Values[CPU.Key] / 1000
+	return cpuMS > 0 && c.Values[MedianLatency.Key]-cpuMS >= max(cpuMS, shortestPollMS)
+}
+
+// isSlower reports whether an implementation takes much longer for a command than another.
+func (r Row) isSlower(one, other int) bool {
+	equal, _ := r.equalWork(one, other)
+	ratio, ok := equal.quotient(one, other, MedianLatency.Key)
+	return ok && ratio.value >= slowFactor
 }
 
 // textbookRemark says what a Raft in the usual style achieves, if the user's is slow and the row has the textbook Raft.
@@ -76,7 +77,8 @@ func (d *Document) textbookRemark(r Row, yours int) string {
 	}
 	equal, commands := r.equalWork(yours, textbook)
 	latency, ok := equal.Cells[textbook].value(MedianLatency.Key)
-	isSlow := r.Cells[yours].partial() || d.isSlower(r, yours)
+	isFaster := func(other int) bool { return r.isSlower(yours, other) }
+	isSlow := r.Cells[yours].partial() || slices.ContainsFunc(d.references(r, yours), isFaster)
 	if !ok || latency <= 0 || !isSlow {
 		return ""
 	}

@@ -18,6 +18,7 @@ func TestSlowRaftGetsAdviceOrTheTextbookResult(t *testing.T) {
 		"computes, without textbook":  {0.1, 10, 9, 0, ""},
 		"is idle for a moment":        {0.1, 3, 0.5, 2.5, textbook + "2.5 ms"},
 		"all wait for a slow network": {10, 11, 1, 10.5, ""},
+		"the machine is busy":         {0.1, 8, 1, 7, textbook + "7.0 ms"},
 		"is fast":                     {0.1, 0.15, 0.2, 1, ""},
 	} {
 		var runs []Run
