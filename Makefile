@@ -16,6 +16,7 @@ typed = $(if $(findstring $$$(open),$(value $(1)))$(findstring $${,$(value $(1))
 home = $(subst <start>,,$(subst <start>~/,$(value HOME)/,<start>$(1)))
 # $(call path,NAME) is the path in a variable.
 path = $(call home,$(call typed,$(1)))
+absolute = $(if $(filter /%,$(firstword $(call path,$(1)))),,$(CURDIR)/)$(call path,$(1))
 # $(call option,FLAG,NAME) is a flag with the path in a variable, or nothing if that is empty.
 option = $(if $(value $(2)),$(1) $(call quote,$(call path,$(2))))
 in_target = $(call quote,$(TARGET)/$(1))
@@ -124,9 +125,8 @@ BENCH = $(GO) -C labtests/bench run . -work $(call in_target,etcd) $(if $(REPEAT
 bench-etcd: shimlib ## benchmark etcd on Pontoon and on its own Raft: ONLY=regexp REPEATS=n DURATION=5s KILLS=n
 	@$(BENCH) etcd
 
-PROFILE_DIR = $(if $(filter /%,$(firstword $(call path,PROFILE))),,$(CURDIR)/)$(call path,PROFILE)
 bench-service: shimlib ## benchmark durable servers against dragonboat, hashicorp's Raft, etcd and Redis: as bench-etcd, and SYSTEMS=a,b KEYS=n PROFILE=directory
-	@$(BENCH) $(if $(KEYS),-keys $(KEYS)) $(if $(value PROFILE),-cpuprofile $(call quote,$(PROFILE_DIR))) service
+	@$(BENCH) $(if $(KEYS),-keys $(KEYS)) $(if $(value PROFILE),-cpuprofile $(call quote,$(call absolute,PROFILE))) service
 
 ## Benchmarks and deeper testing
 # As for make search, a plain number is in seconds. Other tools may have a LIMIT in the environment.

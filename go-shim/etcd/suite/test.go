@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -123,7 +124,10 @@ func (s suite) find(m *module, pattern *regexp.Regexp) ([]string, error) {
 	var found []string
 	for _, line := range strings.Split(strings.TrimSpace(string(out)), "\n") {
 		path, dir, _ := strings.Cut(line, " ")
-		files, _ := filepath.Glob(filepath.Join(dir, "*_test.go"))
+		files, _ := fs.Glob(os.DirFS(dir), "*_test.go")
+		for i, name := range files {
+			files[i] = filepath.Join(dir, name)
+		}
 		if anyMatches(files, pattern) {
 			found = append(found, path)
 		}

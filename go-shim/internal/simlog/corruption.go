@@ -2,6 +2,7 @@ package simlog
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -11,8 +12,9 @@ import (
 // readZeros makes the store read from files that have only zeros, and then restores them. The caller holds mu,
 // which excludes all writes.
 func (l *Log) readZeros(load core.Load) (err error) {
-	paths, _ := filepath.Glob(filepath.Join(l.Dir(), "log-*")) // the pattern is valid
-	for _, path := range paths {
+	names, _ := fs.Glob(os.DirFS(l.Dir()), "log-*") // the pattern is valid
+	for _, name := range names {
+		path := filepath.Join(l.Dir(), name)
 		content, readErr := os.ReadFile(path)
 		if readErr != nil {
 			return readErr
