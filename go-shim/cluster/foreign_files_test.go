@@ -3,6 +3,7 @@
 package cluster_test
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -47,9 +48,9 @@ func (s *site) plant(path, kind string) (check func()) {
 }
 
 func (s *site) removeSnapshotFiles(host string) {
-	files, _ := filepath.Glob(filepath.Join(s.dir(host), "snapshots", "*.snapshot"))
+	files, _ := fs.Glob(os.DirFS(s.dir(host)), "snapshots/*.snapshot")
 	for _, file := range files {
-		s.must(os.Remove(file))
+		s.must(os.Remove(filepath.Join(s.dir(host), file)))
 	}
 }
 
@@ -137,7 +138,7 @@ func TestOwnFilesNeedNoSecondNameWhenTheAddressChanges(t *testing.T) {
 		s.copyDir("a", "y")
 		s.must(cluster.Recover(s.dir("y"), address("y")))
 		s.start("y")
-		spares, _ := filepath.Glob(filepath.Join(s.root, "*", "*.pontoon"))
+		spares, _ := fs.Glob(os.DirFS(s.root), "*/*.pontoon")
 		if stored, _ := os.ReadFile(filepath.Join(s.dir("y"), "address")); len(spares) > 0 || string(stored) != address("y") {
 			s.Errorf("the address file has %q, beside %q", stored, spares)
 		}
