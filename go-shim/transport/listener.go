@@ -14,7 +14,10 @@ import (
 
 const (
 	// The pause after an error of Accept is a tenth of the time for which it has been failing, within these bounds.
-	acceptPauseMin, acceptPauseMax = time.Millisecond, 100 * time.Millisecond
+	acceptPauseMin, acceptPauseMax = time.Millisecond, 200 * time.Millisecond
+	// queuedFailures is how many failures in a row are taken for queued connections that the listener has rejected.
+	// That time begins only after them.
+	queuedFailures = 256
 	// acceptWaitMin is the duration from which a call of Accept counts as having waited for a connection.
 	acceptWaitMin = time.Millisecond
 	// listenerEndedAfter is how long Accept must fail without waiting until the listener counts as ended. It
@@ -103,6 +106,7 @@ func (t *TCP) pauseAfterFailure(streak *acceptStreak, err error, began time.Time
 
 // acceptStreak is a series of calls of Accept that have failed without waiting for a connection.
 type acceptStreak struct {
+	count    int
 	since    time.Time
 	hasEnded bool // the listener seems to have ended for good
 }
@@ -115,6 +119,10 @@ func (s *acceptStreak) add(err error, began, now time.Time) time.Duration {
 	}
 	if s.since.IsZero() || now.Sub(began) >= waitMin {
 		*s = acceptStreak{since: now}
+	}
+	s.count++
+	if s.count <= queuedFailures && !errors.Is(err, net.ErrClosed) {
+		s.since = now
 	}
 	failingFor := now.Sub(s.since)
 	s.hasEnded = isEndOfListener(err, failingFor)

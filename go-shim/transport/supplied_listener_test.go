@@ -217,6 +217,22 @@ func TestErrorsAboutSingleConnectionsDelayAMemberLittle(t *testing.T) {
 	}
 }
 
+func TestQueueOfRejectedConnectionsIsNotTheListenersEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newScripted(t)
+		tcp := l.listen(t)
+		defer tcp.Close()
+		began := time.Now()
+		for range 250 {
+			l.results <- acceptResult{err: errors.New("wrong first byte")}
+		}
+		err := errors.Join(tcp.Group(1).listenerError(), probeOn(l.connect(t, unwrapped)))
+		if took := time.Since(began); err != nil || took > time.Second || l.countLogged("has ended") > 0 {
+			t.Errorf("a member gets %v after %v", err, took)
+		}
+	})
+}
+
 func TestListenerThatHasEndedIsReportedUntilItWorksAgain(t *testing.T) {
 	for cause, isEnd := range map[error]bool{
 		net.ErrClosed: true, io.EOF: true, errors.New("mux: server closed"): true,
