@@ -98,6 +98,30 @@ func TestFilesThatAppearLaterAreKept(t *testing.T) {
 	})
 }
 
+func TestPrefixOfTheAddressIsTheServicesFile(t *testing.T) {
+	for _, kind := range []string{"", address("a")[:1]} {
+		run(t, "a", func(s *site) {
+			s.create("a")
+			s.crash("a")
+			defer s.plant(filepath.Join(s.dir("a"), "address"), kind)()
+			s.start("a")
+			s.write("a")
+		})
+	}
+}
+
+func TestServicesFileNamedFSMHidesNoLostSnapshot(t *testing.T) {
+	run(t, "a", func(s *site) {
+		s.plant(filepath.Join(s.dir("a"), "fsm"), "rows")
+		s.create("a")
+		_, err := s.servers["a"].TakeSnapshot(s.ctx())
+		s.must(err)
+		s.crash("a")
+		s.removeSnapshotFiles("a")
+		s.is(cluster.Recover(s.dir("a"), address("a")), raft.ErrCorrupt, "")
+	})
+}
+
 func TestOpenRejectsANewDirectoryWhoseNamesAreTaken(t *testing.T) {
 	for _, name := range []string{"id", "log", "snapshots", "restore.part", "log/manifest", "log/log-1"} {
 		run(t, "a", func(s *site) {

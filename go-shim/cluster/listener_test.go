@@ -144,6 +144,25 @@ func TestSuppliedListenerServesAndKeepsACopySilentWhateverItsAddr(t *testing.T) 
 	}
 }
 
+func TestRestartedVoterSendsAsSoonAsTheLeaderHasReachedIt(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		s.crash("c")
+		s.down.Store("ac", true) // its port is served only after Open
+		s.down.Store("bc", true)
+		s.start("c")
+		time.Sleep(20 * time.Millisecond)
+		s.down.Delete("ac")
+		s.down.Delete("bc")
+		time.Sleep(250 * time.Millisecond)
+		began := time.Now()
+		s.write("c")
+		if took := time.Since(began); took > 100*time.Millisecond {
+			s.Errorf("its first write took %v", took)
+		}
+	})
+}
+
 func TestOnlyVoterWithASuppliedListenerLooksForItsOriginal(t *testing.T) {
 	run(t, "a", func(s *site) {
 		unreached := &warnings{text: "was not reached at its address"}

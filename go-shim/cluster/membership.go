@@ -105,10 +105,8 @@ func (s *Server) wake() {
 
 // round does what the server's state requires, and returns what keeps it from its place. See README.md.
 func (s *Server) round() error {
-	if !s.network.isOpen.Load() && s.Stats().Received == 0 {
+	if !s.network.maySend() {
 		s.proveAddress()
-	} else {
-		s.network.isOpen.Store(true)
 	}
 	replay, cancel := context.WithTimeout(s.ctx, s.timeouts.round)
 	defer cancel()

@@ -43,7 +43,7 @@ func (s *Server) checkSuppliedListener(info hook.StorageInfo) error {
 		other = s.call(ctx, s.config.Address, request{})
 		isSameMember := other.err == nil && other.ID == info.ID && other.Cluster == info.Cluster
 		switch {
-		case isSameMember:
+		case isSameMember, other.err == nil && other.Address == s.config.Address:
 			return errOtherProcess(s.config.Address)
 		case s.network.isOpen.Load():
 			return nil

@@ -53,7 +53,7 @@ func (d Dir) checkSnapshot(log raft.Storage) (string, error) {
 	snapshot, err := raft.CheckSnapshot(log, d.Snapshots())
 	fsm, _ := d.fsmFile().read()
 	switch {
-	case errors.Is(err, raft.ErrCorrupt) && fsm != "":
+	case errors.Is(err, raft.ErrCorrupt) && isDurableMark(fsm):
 		return "There is no valid snapshot file, so the server needs the files of its DurableFSM.\n", nil
 	case errors.Is(err, raft.ErrCorrupt): // release 0.1.3 did not write the file fsm
 		return "", fmt.Errorf("%w. Only if this is a Go service with a DurableFSM, whose own files hold the state: "+

@@ -48,11 +48,8 @@ func isAddress(line string) bool {
 func isDurableMark(line string) bool { return line == durableMark }
 
 // SetID writes the ID file durably, unless it names the server already. It replaces only an ID that NewID has drawn
-// for an earlier start, or the remains of an interrupted write.
-func (d Dir) SetID(id uint64) error {
-	line := fmt.Sprint(id)
-	return d.idFile().write(line, func(old string) bool { return isDrawnID(old) || strings.HasPrefix(line, old) })
-}
+// for an earlier start. The remains of an interrupted write cannot be told from a file of the service, so they stay.
+func (d Dir) SetID(id uint64) error { return d.idFile().write(fmt.Sprint(id), isDrawnID) }
 
 // SetAddress writes the address file durably, unless it has that address already. A file with another address
 // is taken for the service's.
@@ -62,17 +59,8 @@ func (d Dir) SetAddress(address string) error { return d.setAddress(address, fal
 func (d Dir) ChangeAddress(address string) error { return d.setAddress(address, true) }
 
 func (d Dir) setAddress(address string, mayChange bool) error {
-	hasStarted := !isMissing(d.IDFile())
-	return d.addressFile().write(address, func(old string) bool {
-		switch {
-		case !hasStarted:
-			return false // a start writes the ID file last, and an empty file may be a new database
-		case isAddress(old):
-			return mayChange
-		default:
-			return strings.HasPrefix(address, old) // an interrupted write
-		}
-	})
+	hasStarted := !isMissing(d.IDFile()) // a start writes the ID file last
+	return d.addressFile().write(address, func(old string) bool { return hasStarted && mayChange && isAddress(old) })
 }
 
 // moveAddress follows a recovery from one member address to another, either of which may include a client address.

@@ -25,8 +25,7 @@ fn is_foreign(folder: &impl Folder, name: &str, known: &[SegmentAt]) -> io::Resu
         Err(error) => {
             return match error.kind() {
                 ErrorKind::NotFound => Ok(false),
-                ErrorKind::PermissionDenied => Ok(false), // a tool that ran as root may have left it
-                ErrorKind::IsADirectory => Ok(true),
+                ErrorKind::PermissionDenied | ErrorKind::IsADirectory => Ok(true),
                 _ => Err(error),
             };
         }
