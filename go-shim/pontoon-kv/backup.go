@@ -52,9 +52,26 @@ func describeBackup(info raft.BackupInfo) string {
 		info.Cluster, info.Time.Format(time.RFC3339), info.Index, info.StateBytes)
 }
 
+// dialUntil is dial that ends with ctx. The process then exits, so it leaves the attempt running.
+func dialUntil(ctx context.Context, at string, a access) (*remote, error) {
+	var r *remote
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		r, err = dial(at, a)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return r, err
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
 // fetchBackup copies a server's backup to w, and verifies it on the way.
 func fetchBackup(ctx context.Context, at string, a access, w io.Writer) (raft.BackupInfo, error) {
-	r, err := dial(at, a)
+	r, err := dialUntil(ctx, at, a)
 	if err != nil {
 		return raft.BackupInfo{}, err
 	}

@@ -46,6 +46,10 @@ func (c *connection) cluster(args [][]byte) reply {
 	node := c.server.node
 	members, state := c.server.shownMembers(), node.Stats()
 	name, problem := subcommand(args, map[string]int{"slots": 2, "nodes": 2, "info": 2, "myid": 2, "keyslot": 3})
+	namesMaster := name == "slots" || name == "nodes"
+	if err := c.server.displacedLeader(state.State); err != nil && namesMaster {
+		return displacedFailure(err)
+	}
 	switch name {
 	case "slots":
 		return clusterSlots(state.ID, c.server.view(&state), members)

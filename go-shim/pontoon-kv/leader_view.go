@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,7 +43,8 @@ func knownLeaderOf(state raft.State) knownLeader {
 // fetchedView is outdated as soon as this server learns of a change of the leader.
 type fetchedView struct {
 	leaderView
-	under knownLeader
+	under      knownLeader
+	otherRedis error // what replies at that leader's client address, if clients must not be sent there
 }
 
 // ownView is what a server knows from Raft alone.
@@ -131,14 +133,17 @@ func (s *server) watchLeader() {
 			continue
 		}
 		under = knownLeaderOf(state)
-		view := s.fetchView(state)
+		view, otherRedis := s.fetchView(state)
+		if otherRedis != nil && s.displacedLeader(state) == nil {
+			slog.Warn("pontoon-kv: clients are not sent to the leader", "server", state.Leader, "reason", otherRedis)
+		}
 		if len(view.replying) > 0 {
 			reachesPorts = true
 		} else if under.hasLeader && knownLeaderOf(s.node.State()) == under {
 			reachesPorts = false // the leader runs, and yet its client address is silent
 		}
 		view.reachesPorts = reachesPorts
-		s.fetchedView.Store(&fetchedView{view, under})
+		s.fetchedView.Store(&fetchedView{view, under, otherRedis})
 		last = time.Now()
 	}
 }
@@ -149,8 +154,29 @@ func (v leaderView) isViewFor(state raft.State) bool {
 	return v.hasLeader && v.term >= state.Term && (state.HasLeader || slices.Contains(v.down, state.ID))
 }
 
-// fetchView asks the leader, or without one all other voters.
-func (s *server) fetchView(state raft.State) (view leaderView) {
+// displacedLeader returns an error if another Redis server was found at the client address of the leader in state.
+func (s *server) displacedLeader(state raft.State) error {
+	if fetched := s.fetchedView.Load(); fetched != nil && fetched.under == knownLeaderOf(state) {
+		return fetched.otherRedis
+	}
+	return nil
+}
+
+// otherRedisIn returns err if it is an otherRedisError, or else nil.
+func otherRedisIn(err error) error {
+	if errors.As(err, new(otherRedisError)) {
+		return err
+	}
+	return nil
+}
+
+// fetchView asks the leader, or without one all other voters. A leader of several servers only checks its own address.
+func (s *server) fetchView(state raft.State) (view leaderView, otherRedis error) {
+	if state.Role == raft.Leader && len(s.shownMembers()) > 1 {
+		own, _ := findMember(s.shownMembers(), state.ID)
+		_, err := s.probe(address.Clients(own.Address), s.access.tls)
+		return view, otherRedisIn(err)
+	}
 	var mu sync.Mutex
 	var replying, displaced []uint64
 	var requests sync.WaitGroup
@@ -173,6 +199,9 @@ func (s *server) fetchView(state raft.State) (view leaderView) {
 			case errors.Is(err, errOtherProgram), errors.Is(err, errOtherServer):
 				displaced = append(displaced, m.ID)
 			}
+			if state.HasLeader {
+				otherRedis = otherRedisIn(err)
+			}
 			if found.isViewFor(state) && found.term >= view.term {
 				view = found
 			}
@@ -183,7 +212,7 @@ func (s *server) fetchView(state raft.State) (view leaderView) {
 	if !state.HasLeader && !view.hasLeader {
 		view.down = displaced
 	}
-	return view
+	return view, otherRedis
 }
 
 var errOtherServer = errors.New("another server replies at the member's client address")

@@ -15,6 +15,12 @@ const identityMax = 1 << 10
 
 var errOtherProgram = errors.New("another program than pontoon-kv replies")
 
+// otherRedisError is an errOtherProgram that speaks the Redis protocol, and so could acknowledge a client's write. Any
+// other may be a proxy that clients can use, such as one that adds TLS.
+type otherRedisError struct{ error }
+
+func (e otherRedisError) Unwrap() error { return e.error }
+
 var (
 	probeReply = regexp.MustCompile(`^\d+ [0-9a-f]{16} -?\d+$`)
 	// clientLimitReply has a number, which the same error of Redis lacks.
@@ -60,15 +66,17 @@ func (r *remote) recognize(firstReply, limit time.Duration) error {
 			return nil
 		}
 	}
-	var evidence string
 	switch {
 	case err == nil, isRejection(err):
-		evidence = fmt.Sprintf("%.64q", text.String()+rejectionIn(err))
+		return otherRedisError{r.otherProgram(fmt.Sprintf("%.64q", text.String()+rejectionIn(err)))}
 	case errors.Is(err, resp.ErrInvalid):
-		evidence = err.Error()
+		return r.otherProgram(err.Error())
 	default:
 		return r.explain(err)
 	}
+}
+
+func (r *remote) otherProgram(evidence string) error {
 	return fmt.Errorf("%w at %s, which must be a server's -clients address (%s)", errOtherProgram, r.at, evidence)
 }
 

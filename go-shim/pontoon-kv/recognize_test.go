@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"pontoon.dev/go-shim/raft"
 )
 
 // program returns the reply to a command, and whether the connection stays open.
@@ -139,4 +141,20 @@ func TestOtherProgramIsNeitherAddedNorListed(t *testing.T) {
 	startProgramAt(t, first.clients, redis)
 	startProgramAt(t, second.clients, replying(map[string]string{"": "$999999999999999"}))
 	c.expectSlots(learner, learner)
+}
+
+func TestClientsAreNotSentToARedisAtTheLeadersAddress(t *testing.T) {
+	at := startProgram(t, replying(map[string]string{"": "+OK"}))
+	lone := newLoneServer(t, "")
+	s := &server{node: lone.node, db: lone.db} // it fetches no view itself
+	state := s.node.State()
+	_, err := s.probe(at, nil)
+	s.fetchedView.Store(&fetchedView{under: knownLeaderOf(state), otherRedis: otherRedisIn(err)})
+	got := s.rejection(nil, &raft.NotLeaderError{Known: true, Leader: state.Leader})
+	if !strings.HasPrefix(string(got.data), "CLUSTERDOWN") || !strings.Contains(string(got.data), at) {
+		t.Errorf("the redirect is %q", got.data)
+	}
+	if _, err := s.probe(startProgram(t, replying(map[string]string{"": "\x15\x03\x01"})), nil); otherRedisIn(err) != nil {
+		t.Errorf("a proxy with TLS counts as a Redis: %v", err)
+	}
 }

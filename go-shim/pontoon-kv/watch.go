@@ -1,7 +1,5 @@
 package main
 
-import "slices"
-
 // watch is the state of a connection's WATCH. It is guarded by database.mu and is not replicated:
 // the leader checks it before it proposes the transaction.
 type watch struct {
@@ -11,15 +9,28 @@ type watch struct {
 	isDirty bool  // a key has changed
 }
 
+// watchers are the watches of one key. Most keys have only one, which needs no map.
+type watchers struct {
+	first  *watch // nil once it has ended
+	others map[*watch]bool
+}
+
 func (d *database) watch(w *watch, keys [][]byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, key := range keys {
 		watches := d.watches[string(key)]
-		if slices.Contains(watches, w) {
+		switch {
+		case watches.first == w || watches.others[w]:
 			continue
+		case watches.first == nil:
+			watches.first = w
+		case watches.others == nil:
+			watches.others = map[*watch]bool{w: true}
+		default:
+			watches.others[w] = true
 		}
-		d.watches[string(key)] = append(watches, w)
+		d.watches[string(key)] = watches
 		w.keys = append(w.keys, key)
 		w.bytes += len(key) + argumentOverhead
 		v, _ := d.get(key)
@@ -42,8 +53,13 @@ func (d *database) unwatch(w *watch) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, key := range w.keys {
-		if others := slices.DeleteFunc(d.watches[string(key)], func(other *watch) bool { return other == w }); len(others) > 0 {
-			d.watches[string(key)] = others
+		watches := d.watches[string(key)]
+		if watches.first == w {
+			watches.first = nil
+		}
+		delete(watches.others, w)
+		if watches.first != nil || len(watches.others) > 0 {
+			d.watches[string(key)] = watches
 		} else {
 			delete(d.watches, string(key))
 		}
@@ -53,7 +69,11 @@ func (d *database) unwatch(w *watch) {
 
 // touch marks the watches of a key. The caller holds the lock.
 func (d *database) touch(key []byte) {
-	for _, w := range d.watches[string(key)] {
+	watches := d.watches[string(key)]
+	if watches.first != nil {
+		watches.first.isDirty = true
+	}
+	for w := range watches.others {
 		w.isDirty = true
 	}
 }
