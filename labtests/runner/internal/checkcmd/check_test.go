@@ -104,7 +104,6 @@ func TestReports(t *testing.T) {
 		{"rejects-before-adopting", "-run rejected-heartbeats", 1, false, `stayed in term 0 after a request .* violates: steps-down`},
 		{"leader-stays", "-run deposed-leader-timeout", 1, false, `violates: steps-down`},
 		{"leads-at-timeout", "-run split-vote|late-vote$", 1, false, `violates: (needs-majority|election-safety)`},
-		{"campaigns-in-one-term", "-run late-vote-at-follower", 1, false, `started no new election .* violates: starts-elections`},
 		{"small-commit-quorum", "-run crash-after-conflict", 1, false, `although no majority had received it.* violates: commit-needs-majority`},
 		{"start-rejects-after-snapshot", "-run outdated-install$", 1, false, `Start on S\d returned false, .* violates: start-results`},
 		{"snapshot-not-saved", "-run restart-from-snapshot", 1, false, `violates: saves-snapshot`},
