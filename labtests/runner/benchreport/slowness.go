@@ -47,8 +47,8 @@ func (d *Document) heartbeatRemark(yours int) string {
 // pollingRemark returns a sentence if the servers are idle for most of each command, and otherwise "".
 func (d *Document) pollingRemark(r Row, yours int) string {
 	// A slow network or a busy machine makes other Rafts wait too.
-	waitsAsLong := func(other int) bool { return r.Cells[other].isMostlyIdle() && !r.isSlower(yours, other) }
-	if !r.Cells[yours].isMostlyIdle() || slices.ContainsFunc(d.references(r, yours), waitsAsLong) {
+	waitsAsLong := func(other int) bool { return r.Cells[other].isMostlyIdle(d.Others) && !r.isSlower(yours, other) }
+	if !r.Cells[yours].isMostlyIdle(d.Others) || slices.ContainsFunc(d.references(r, yours), waitsAsLong) {
 		return ""
 	}
 	values := r.Cells[yours].Values
@@ -56,9 +56,10 @@ func (d *Document) pollingRemark(r Row, yours int) string {
 		rounded(values[MedianLatency.Key]), rounded(values[CPU.Key]/1000), timerAdvice)
 }
 
-// isMostlyIdle reports whether most of a command's latency is not CPU time, and is long enough for a timer.
-func (c Cell) isMostlyIdle() bool {
-	cpuMS := c.Values[CPU.Key] / 1000
+// isMostlyIdle reports whether most of a command's latency is not CPU time, and is long enough for a timer. CPU time
+// takes longer if other processes use a share of the machine.
+func (c Cell) isMostlyIdle(othersShare float64) bool {
+	cpuMS := c.Values[CPU.Key] / 1000 / max(1-othersShare, 0.05)
 	return cpuMS > 0 && c.Values[MedianLatency.Key]-cpuMS >= max(cpuMS, shortestPollMS)
 }
 
