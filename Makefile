@@ -9,9 +9,11 @@ LABRUN := $(TARGET)/labrun
 
 # $(call quote,TEXT) is TEXT as one word of the shell. A path is never passed to a function of make that splits words.
 quote = '$(subst ','\'',$(1))'
-# $(call typed,NAME) is a variable with each $ as the user typed it, unless it has a reference such as $(HOME), or $$.
+# $(call typed,NAME) is a variable with each $ as the user typed it, unless it has a reference: $(HOME) is for make,
+# and $$HOME for the shell.
 open := (
-typed = $(if $(findstring $$$(open),$(value $(1)))$(findstring $${,$(value $(1)))$(findstring $$$$,$(value $(1))),$($(1)),$(value $(1)))
+for_make = $(if $(findstring $$$(open),$(value $(1)))$(findstring $${,$(value $(1))),$($(1)),$(value $(1)))
+typed = $(if $(findstring $$$$,$(value $(1))),$(shell printf %s "$($(1))"),$(call for_make,$(1)))
 # zsh and fish pass on the ~ of PREFIX=~/bin. The mark anchors the substitution.
 home = $(subst <start>,,$(subst <start>~/,$(value HOME)/,<start>$(1)))
 # $(call path,NAME) is the path in a variable.

@@ -95,6 +95,7 @@ func TestMakeParameters(t *testing.T) {
 		{"compare", "LAB=/a checkout", `-lab '/a checkout'`},
 		{"test-2A", `LAB=/Jo's  "$5",[a]*`, `-lab '/Jo'\''s  "$5",[a]*'`},
 		{"test-2A", "LAB=$(HOME)/lab", "-lab '" + os.Getenv("HOME") + "/lab'"},
+		{"test-2A", "LAB=$$HOME/lab", "-lab '" + os.Getenv("HOME") + "/lab'"},
 		{"install", "PREFIX=~/a  ~/b%", "'" + os.Getenv("HOME") + "/a  ~/b%'"},
 		{"bench-service", "PROFILE=a b", "-cpuprofile '" + root(t) + "/a b'"},
 		{"dist", "PLATFORMS=linux-arm64 darwin-arm64", `" linux-arm64 darwin-arm64`},

@@ -26,6 +26,9 @@ func attach(ctx context.Context, root string, tree *labtree.Tree, packages []str
 		}
 		return fmt.Errorf("%s has no go.mod and is not where GOPATH would find it, so go test does not work there: %s, or use labrun test -impl pontoon", tree.Src, fix)
 	}
+	if strings.ContainsAny(tree.Src, `"\`) {
+		return fmt.Errorf("go cannot link a library in %s, because that path has a double quote or a backslash: rename it, or use labrun test -impl pontoon", tree.Src)
+	}
 	if err := errors.Join(tree.Supported(), replace.CheckReplaceable(tree, packages)); err != nil {
 		return err
 	}
