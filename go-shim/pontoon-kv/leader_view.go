@@ -162,20 +162,13 @@ func (s *server) displacedLeader(state raft.State) error {
 	return nil
 }
 
-// otherRedisIn returns err if it is an otherRedisError, or else nil.
-func otherRedisIn(err error) error {
-	if errors.As(err, new(otherRedisError)) {
-		return err
-	}
-	return nil
-}
-
 // fetchView asks the leader, or without one all other voters. A leader of several servers only checks its own address.
 func (s *server) fetchView(state raft.State) (view leaderView, otherRedis error) {
 	if state.Role == raft.Leader && len(s.shownMembers()) > 1 {
 		own, _ := findMember(s.shownMembers(), state.ID)
-		_, err := s.probe(address.Clients(own.Address), s.access.tls)
-		return view, otherRedisIn(err)
+		at := address.Clients(own.Address)
+		_, err := s.probe(at, s.access.tls)
+		return view, otherRedisAt(at, s.access.tls, err)
 	}
 	var mu sync.Mutex
 	var replying, displaced []uint64
@@ -191,6 +184,9 @@ func (s *server) fetchView(state raft.State) (view leaderView, otherRedis error)
 		requests.Go(func() {
 			line, err := s.askForView(m)
 			found := parseView(line, m.ID, s.node.Identity().Cluster)
+			if state.HasLeader { // there is only this request
+				otherRedis = otherRedisAt(address.Clients(m.Address), s.access.tls, err)
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -198,9 +194,6 @@ func (s *server) fetchView(state raft.State) (view leaderView, otherRedis error)
 				replying = append(replying, m.ID)
 			case errors.Is(err, errOtherProgram), errors.Is(err, errOtherServer):
 				displaced = append(displaced, m.ID)
-			}
-			if state.HasLeader {
-				otherRedis = otherRedisIn(err)
 			}
 			if found.isViewFor(state) && found.term >= view.term {
 				view = found

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"regexp"
@@ -14,12 +15,6 @@ import (
 const identityMax = 1 << 10
 
 var errOtherProgram = errors.New("another program than pontoon-kv replies")
-
-// otherRedisError is an errOtherProgram that speaks the Redis protocol, and so could acknowledge a client's write. Any
-// other may be a proxy that clients can use, such as one that adds TLS.
-type otherRedisError struct{ error }
-
-func (e otherRedisError) Unwrap() error { return e.error }
 
 var (
 	probeReply = regexp.MustCompile(`^\d+ [0-9a-f]{16} -?\d+$`)
@@ -66,17 +61,15 @@ func (r *remote) recognize(firstReply, limit time.Duration) error {
 			return nil
 		}
 	}
+	var evidence string
 	switch {
 	case err == nil, isRejection(err):
-		return otherRedisError{r.otherProgram(fmt.Sprintf("%.64q", text.String()+rejectionIn(err)))}
+		evidence = fmt.Sprintf("%.64q", text.String()+rejectionIn(err))
 	case errors.Is(err, resp.ErrInvalid):
-		return r.otherProgram(err.Error())
+		evidence = err.Error()
 	default:
 		return r.explain(err)
 	}
-}
-
-func (r *remote) otherProgram(evidence string) error {
 	return fmt.Errorf("%w at %s, which must be a server's -clients address (%s)", errOtherProgram, r.at, evidence)
 }
 
@@ -84,4 +77,22 @@ func (r *remote) otherProgram(evidence string) error {
 func parseProbe(text string) (p probed, ok bool) {
 	_, err := fmt.Sscanf(text, "%d %x %d", &p.server, &p.cluster, &p.wall)
 	return p, err == nil && probeReply.MatchString(text)
+}
+
+// otherRedisAt returns cause, the error of a connection to an address, if a Redis server runs there, or else nil. Any
+// other program that is not recognized may be a proxy through which clients do reach pontoon-kv.
+func otherRedisAt(at string, secure *tls.Config, cause error) error {
+	if !errors.Is(cause, errOtherProgram) {
+		return nil
+	}
+	conn, err := openRemote(probeTimeout, at, secure)
+	if err != nil {
+		return nil
+	}
+	defer conn.Close()
+	info, _ := conn.call(probeTimeout, "INFO", "server")
+	if strings.Contains(info, "\nexecutable:") { // pontoon-kv has no such field
+		return cause
+	}
+	return nil
 }

@@ -144,17 +144,23 @@ func TestOtherProgramIsNeitherAddedNorListed(t *testing.T) {
 }
 
 func TestClientsAreNotSentToARedisAtTheLeadersAddress(t *testing.T) {
-	at := startProgram(t, replying(map[string]string{"": "+OK"}))
+	at := startProgram(t, replying(map[string]string{"": unknownProbe, "INFO server": "$22\r\n# Server\r\nexecutable:r"}))
 	lone := newLoneServer(t, "")
 	s := &server{node: lone.node, db: lone.db} // it fetches no view itself
 	state := s.node.State()
 	_, err := s.probe(at, nil)
-	s.fetchedView.Store(&fetchedView{under: knownLeaderOf(state), otherRedis: otherRedisIn(err)})
+	s.fetchedView.Store(&fetchedView{under: knownLeaderOf(state), otherRedis: otherRedisAt(at, nil, err)})
 	got := s.rejection(nil, &raft.NotLeaderError{Known: true, Leader: state.Leader})
 	if !strings.HasPrefix(string(got.data), "CLUSTERDOWN") || !strings.Contains(string(got.data), at) {
 		t.Errorf("the redirect is %q", got.data)
 	}
-	if _, err := s.probe(startProgram(t, replying(map[string]string{"": "\x15\x03\x01"})), nil); otherRedisIn(err) != nil {
-		t.Errorf("a proxy with TLS counts as a Redis: %v", err)
+	for name, replies := range map[string]map[string]string{
+		"adds TLS":      {"": "\x15\x03\x01"},
+		"rejects PROBE": {"": unknownProbe, "INFO server": "$19\r\nredis_version:7.0.0"},
+	} {
+		proxy := startProgram(t, replying(replies))
+		if _, err := s.probe(proxy, nil); otherRedisAt(proxy, nil, err) != nil {
+			t.Errorf("a proxy that %s counts as a Redis: %v", name, err)
+		}
 	}
 }

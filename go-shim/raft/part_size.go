@@ -83,9 +83,6 @@ func (p *partSizer) noteShort(save measuredSave) {
 
 func (p *partSizer) noteLong(save measuredSave) {
 	now := save.endedAt
-	if !p.isRecent(p.long.endedAt, now) && !p.isRecent(p.short[1].endedAt, now) {
-		p.short[1] = measuredSave{} // the syncs may have been slow only then
-	}
 	fits := p.estimate(save)
 	if fits >= save.bytes && 2*save.bytes < p.limit(now) {
 		return // a small Save that was fast says nothing about a full part
@@ -93,7 +90,8 @@ func (p *partSizer) noteLong(save measuredSave) {
 	p.long, p.fits = save, fits
 	canDouble := fits >= min(2*save.bytes, batchBytesMax)
 	isSyncKnownToBeSlow := 4*p.sync() >= save.took
-	if !canDouble && !isSyncKnownToBeSlow && !p.isRecent(p.probedAt, now) {
+	isSizeLimited := !canDouble && 2*save.bytes >= partBytesMin
+	if isSizeLimited && !isSyncKnownToBeSlow && !p.isRecent(p.probedAt, now) {
 		p.probes, p.probedAt = len(p.short), now
 	}
 }

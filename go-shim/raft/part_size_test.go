@@ -29,7 +29,8 @@ func TestPartSizeFollowsTheDisk(t *testing.T) {
 		"probes find slow syncs":   {[]save{{mib, 610 * ms}, {0, 600 * ms}, {0, 600 * ms}}, 4 * mib, 16 * mib, false},
 		"syncs beyond the timeout": {[]save{{0, 1200 * ms}, {0, 1200 * ms}, {mib, 1205 * ms}}, 4 * mib, 16 * mib, false},
 		"one slow sync":            {[]save{{0, ms}, {0, 600 * ms}, {mib, 610 * ms}}, mib, mib, true},
-		"slow syncs long ago":      {[]save{{0, 600 * ms}, {0, 600 * ms}, {pause, time.Minute}, {mib, 610 * ms}}, mib, mib, true},
+		"slow syncs long ago":      {[]save{{0, 600 * ms}, {0, 600 * ms}, {pause, time.Minute}, {mib, 610 * ms}}, 4 * mib, 16 * mib, false},
+		"a small and slow Save":    {[]save{{mib / 8, 700 * ms}}, mib, mib, false},
 	} {
 		sizer, now := partSizer{timeout: time.Second}, time.Hour
 		for _, s := range test.saves {
