@@ -138,6 +138,7 @@ func TestSuppliedListenerServesAndKeepsACopySilentWhateverItsAddr(t *testing.T) 
 				s.Fatalf("with the Addr %v, the copy has acknowledged a write", addr)
 			}
 			s.is(s.servers["x"].Health(), raft.ErrNoLeader, "leads to this machine")
+			s.is(s.servers["x"].Health(), raft.ErrNoLeader, ips["a"]+" does not reply")
 			s.startAtIP("c", "c", ips, addr)
 			s.write("c")
 		})

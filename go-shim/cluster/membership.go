@@ -125,7 +125,7 @@ func (s *Server) round() error {
 	case isRecorded && own.Leader != "":
 		return cmp.Or(s.checkSilentMembers(invited), s.config.warnOfPromotion(here[0]))
 	case !s.network.isOpen.Load() && len(members) > 1:
-		return fmt.Errorf("%w: start the other members, or check that %s leads to this machine", errUnreached, s.config.Address)
+		return s.explainUnreached(invited)
 	case len(members) == 1 && len(here) == 1 && here[0].ID == own.ID && own.Leader == "": // it is about to elect itself
 		return nil
 	}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"pontoon.dev/go-shim/internal/hook"
@@ -93,4 +94,13 @@ func isProvedByListening(address string, trustsOwnRequest, hasListenerOrDialer b
 	default:
 		return !resolve.HasName(address) // a copy of the machine may resolve a name to itself
 	}
+}
+
+// explainUnreached names the other servers that do not reply, because the same cause may keep them from calling back.
+func (s *Server) explainUnreached(asked []status) error {
+	reason := errUnreached
+	if silent := slices.DeleteFunc(asked, func(st status) bool { return st.err == nil }); len(silent) > 0 {
+		reason = fmt.Errorf("%w, and %s", reason, describe(silent))
+	}
+	return fmt.Errorf("%w: start the other members, or check that %s leads to this machine", reason, s.config.Address)
 }
