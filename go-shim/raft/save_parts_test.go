@@ -78,6 +78,7 @@ var backends = map[string]func(t *testing.T) (open func() (raft.Storage, func() 
 type dividedBatch struct {
 	size           int  // of a command; the identity cannot wrap one that is longer than 1 MiB
 	isIdentityLast bool // before the batch, the stored identity follows the last entry
+	isCommitted    bool // the followers have the batch before the leader begins to save it
 	hasSnapshot    bool
 	changeAt       int // the position of a membership change, from 1, or 0
 }
@@ -86,7 +87,7 @@ type dividedBatch struct {
 var commandsAfter = []int{0, 1, 1, 1, 2, 3}
 
 var dividedBatches = map[string]dividedBatch{
-	"commands":                           {size: mib},
+	"committed commands":                 {size: mib, isCommitted: true},
 	"snapshot":                           {size: mib, hasSnapshot: true},
 	"snapshot and long commands":         {size: mib + 1, hasSnapshot: true},
 	"long commands replace the identity": {size: mib + 1, isIdentityLast: true},
@@ -95,6 +96,9 @@ var dividedBatches = map[string]dividedBatch{
 }
 
 func (b dividedBatch) start(c *burst) {
+	if b.isCommitted {
+		defer c.disks[c.id].syncTime.Store(c.disks[c.id].syncTime.Swap(int64(300 * time.Millisecond)))
+	}
 	c.startBehindASave()
 	for position, number := 1, 0; position <= 4; position++ {
 		if position == b.changeAt {
