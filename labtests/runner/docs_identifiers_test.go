@@ -31,6 +31,7 @@ var foreignNames = []string{
 	"CAP_CHOWN",         // Linux
 	"MALLOC_ARENA_MAX",  // glibc
 	"getpwuid_r",        // the C library
+	"PrefixMatcher",     // cmux
 	"_Unwind_Resume",    // libunwind
 	"minReadySeconds",   // Kubernetes
 	"OnDelete",          // Kubernetes

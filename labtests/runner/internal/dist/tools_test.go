@@ -79,7 +79,7 @@ func TestMakePassesPartsAndLimitsToLabrun(t *testing.T) {
 	for args, want := range map[string]string{
 		"test-2a":             "test -part 2A ",
 		"test-2B PART=other":  "test -part 2B ",
-		"test-2C C_HOST=1":    `c_host.so" -lab`,
+		"test-2C C_HOST=1":    `c_host.so' -lab`,
 		"test-all":            "test -part all ",
 		"-j2 test-2A test-2B": "hold-titles.sh",
 		"compare LIMIT=30":    `-limit "30s"`,
