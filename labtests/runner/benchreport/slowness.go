@@ -47,8 +47,9 @@ func (d *Document) heartbeatRemark(yours int) string {
 // pollingRemark returns a sentence if the servers are idle for most of each command, and otherwise "".
 func (d *Document) pollingRemark(r Row, yours int) string {
 	// A slow network or a busy machine makes other Rafts wait too.
-	waitsAsLong := func(other int) bool { return r.Cells[other].isMostlyIdle(d.Others) && !r.isSlower(yours, other) }
-	if !r.Cells[yours].isMostlyIdle(d.Others) || slices.ContainsFunc(d.references(r, yours), waitsAsLong) {
+	freeCPUs := (1 - d.Others) * float64(max(d.CPUs, 1))
+	waitsAsLong := func(other int) bool { return r.Cells[other].isMostlyIdle(freeCPUs) && !r.isSlower(yours, other) }
+	if !r.Cells[yours].isMostlyIdle(freeCPUs) || slices.ContainsFunc(d.references(r, yours), waitsAsLong) {
 		return ""
 	}
 	values := r.Cells[yours].Values
@@ -57,10 +58,11 @@ func (d *Document) pollingRemark(r Row, yours int) string {
 }
 
 // isMostlyIdle reports whether most of a command's latency is not CPU time, and is long enough for a timer. CPU time
-// takes longer if other processes use a share of the machine.
-func (c Cell) isMostlyIdle(othersShare float64) bool {
-	cpuMS := c.Values[CPU.Key] / 1000 / max(1-othersShare, 0.05)
-	return cpuMS > 0 && c.Values[MedianLatency.Key]-cpuMS >= max(cpuMS, shortestPollMS)
+// takes longer if other processes leave less than one CPU.
+func (c Cell) isMostlyIdle(freeCPUs float64) bool {
+	cpuMS := c.Values[CPU.Key] / 1000
+	busyMS := cpuMS / min(max(freeCPUs, 0.1), 1)
+	return cpuMS > 0 && c.Values[MedianLatency.Key]-busyMS >= max(cpuMS, shortestPollMS)
 }
 
 // isSlower reports whether an implementation takes much longer for a command than another.

@@ -37,9 +37,9 @@ func TestSlowRaftGetsAdviceOrTheTextbookResult(t *testing.T) {
 }
 
 func TestWaitingForTheCPUIsNotPolling(t *testing.T) {
-	for others, wantsAdvice := range map[float64]bool{0: true, 0.9: false} {
+	for others, wantsAdvice := range map[float64]bool{0: true, 0.8: true, 0.9: false} {
 		d := documentOf()
-		d.Others = others
+		d.Others, d.CPUs = others, 2
 		d.Sections[0].Rows[0] = NewRow("seq/3", 2, []Run{{Implementation: 1, Values: map[string]float64{MedianLatency.Key: 31, CPU.Key: 6000}}})
 		if got := d.slownessRemark(1); strings.Contains(got, "polling loop") != wantsAdvice {
 			t.Errorf("with a share of %v for others: %q", others, got)
