@@ -145,6 +145,17 @@ func TestShutdownFinishesWaitingCommands(t *testing.T) {
 			c.expectSuccess(wait())
 		})
 	})
+	t.Run("whose last commands are saved, but not yet applied", func(t *testing.T) {
+		runBurst(t, 3, 8*mib, nil, func(c *burst) {
+			c.fsms[c.id].applyTime.Store(int64(40 * time.Millisecond))
+			wait := c.propose(c.Context(), 24, mib) // 3 s
+			synctest.Wait()
+			if err := c.leader.Shutdown(c.Context()); err != nil {
+				c.Error(err)
+			}
+			c.expectSuccess(wait())
+		})
+	})
 	t.Run("in one write on a sole voter", func(t *testing.T) {
 		runBurst(t, 1, fastDisk, shortTimeouts, func(c *burst) {
 			c.disks[c.id].syncTime.Store(int64(50 * time.Millisecond))
