@@ -102,6 +102,19 @@ func TestOldMeasurementOfAFastDiskIsNotUsed(t *testing.T) {
 	})
 }
 
+func TestShortTimeoutsSurviveADiskThatSuddenlySlowsDown(t *testing.T) {
+	for delay := 100 * time.Millisecond; delay < 200*time.Millisecond; delay += 25 * time.Millisecond {
+		runBurst(t, 3, 250*mib, shortTimeouts, func(c *burst) {
+			c.keepsLeader(func() {
+				wait := c.propose(c.Context(), 48, mib)
+				time.Sleep(delay)
+				c.disks[c.id].bytesPerSecond.Store(25 * mib)
+				c.expectSuccess(wait())
+			})
+		})
+	}
+}
+
 func TestBurstNeedsFewSavesOnAFastDisk(t *testing.T) {
 	for _, cell := range []struct {
 		name      string

@@ -11,6 +11,9 @@ const (
 	shortSaveBytes = 64 << 10
 	// measurementTimeouts is the number of minimum election timeouts for which a measurement of the disk is recent.
 	measurementTimeouts = 10
+	// partRateMax limits a part, in bytes for each second of the minimum election timeout. With a short timeout, a part
+	// that is sized for a fast disk would otherwise cost the leadership as soon as that disk slows down.
+	partRateMax = 16 << 20
 )
 
 // measuredSave is a finished Save. The zero value is none.
@@ -58,10 +61,13 @@ func (p *partSizer) wantsProbe() bool { return p.probes > 0 }
 func (p *partSizer) sync() time.Duration { return min(p.short[0].took, p.short[1].took) }
 
 // estimate returns what the disk would write in half of the time that a sync leaves of the timeout. If a sync leaves
-// almost none, the bytes may take an eighth of its time.
+// almost none, the bytes may take an eighth of its time. partRateMax does not apply while the bytes take less time
+// than the sync, because smaller parts would then only add syncs.
 func (p *partSizer) estimate(save measuredSave) int {
 	allowed, spent := max((p.timeout-p.sync())/2, p.sync()/8), max(save.took-p.sync(), 1)
-	return int(min(float64(save.bytes)*float64(allowed)/float64(spent), batchBytesMax))
+	writtenIn := func(d time.Duration) float64 { return float64(save.bytes) * float64(d) / float64(spent) }
+	cautious := max(partRateMax*p.timeout.Seconds(), writtenIn(p.sync()))
+	return int(min(writtenIn(allowed), cautious, batchBytesMax))
 }
 
 // note follows each Save that changes the log.
