@@ -18,8 +18,9 @@ import (
 const (
 	// redirectPause is the time between two attempts to reach the leader.
 	redirectPause = 50 * time.Millisecond
-	// outputBytes is how much send holds back, so that it prints no part of an ordinary reply that fails.
+	// outputBytes is how much of a reply send holds back in memory, and spoolBytes how much in a temporary file.
 	outputBytes = 2 * valueMax
+	spoolBytes  = 4 << 30
 )
 
 // ask is askInto for a short reply, which it returns.
@@ -107,12 +108,22 @@ func sendCommand(args []string) error {
 	if isRaft(args[1:], "BACKUP") {
 		return errors.New("RAFT BACKUP replies with a stream: use pontoon-kv backup")
 	}
-	output := bufio.NewWriterSize(os.Stdout, outputBytes)
-	if err := askInto(output, resp.Unlimited, args[0], a, args[1:]); err != nil {
+	return printReply(os.Stdout, args[0], a, args[1:])
+}
+
+// printReply prints nothing before the reply is complete, unless it is too long to be held back.
+func printReply(output io.Writer, first string, a access, args []string) error {
+	start := &spool{output: output, room: spoolBytes}
+	defer start.discard()
+	rest := bufio.NewWriterSize(start, outputBytes)
+	if err := askInto(rest, resp.Unlimited, first, a, args); err != nil {
 		return err
 	}
-	output.WriteByte('\n')
-	return output.Flush()
+	if err := start.flush(); err != nil {
+		return err
+	}
+	rest.WriteByte('\n')
+	return rest.Flush()
 }
 
 // snapshotCommand is "pontoon-kv snapshot".
