@@ -54,7 +54,7 @@ func termFromHeartbeat(c *rig.Cluster) {
 
 func termFromDeniedVote(c *rig.Cluster) {
 	_, current, behind, _ := lagging(c, 1)
-	c.Require(c.Within(timerLimit, func() bool { return behind.Term > current.Term+2 }), needsTerms)
+	c.Require(getsFarAhead(c, behind, current), needsTerms)
 	c.Step("%v denies its vote to %v, whose term is higher.", current, behind)
 	c.IsolateAll()
 	before := current.Term

@@ -13,6 +13,7 @@ const (
 	timerLimit    = 10 * time.Second // for an election timer to fire
 	electionLimit = 30 * time.Second // for a connected majority to elect a leader
 	commitLimit   = 5 * time.Second  // for a leader to commit a command
+	memoryLimit   = 2 * time.Second  // for a server to forget a leader that it no longer hears from
 
 	// heartbeat is longer than the usual heartbeat intervals.
 	heartbeat = 200 * time.Millisecond

@@ -165,7 +165,7 @@ func candidateOlderLog(c *rig.Cluster) {
 // outdatedCandidateTerm covers the vote request that is denied although its term is higher.
 func outdatedCandidateTerm(c *rig.Cluster) {
 	_, current, behind, _ := lagging(c, 1)
-	c.AppliesIf(c.Within(timerLimit, func() bool { return behind.Term > current.Term+2 }), needsTerms)
+	c.AppliesIf(getsFarAhead(c, behind, current), needsTerms)
 	r := outdatedRequest(c, behind, current)
 	c.Test("%v receives a vote request of %v, whose term is higher and whose log is shorter.", current, behind)
 	c.Repeat(r)
@@ -173,11 +173,21 @@ func outdatedCandidateTerm(c *rig.Cluster) {
 		"%v stayed in term %d after a vote request of %v with the higher term %d.", current, current.Term, behind, r.Term)
 }
 
+// getsFarAhead waits until an isolated candidate is so many terms ahead of a server that outdatedRequest can follow.
+func getsFarAhead(c *rig.Cluster, candidate, s *rig.Server) bool {
+	if !c.Within(timerLimit, func() bool { return candidate.Term > s.Term+2 }) {
+		return false
+	}
+	c.Sleep(2 * memoryLimit)
+	return true
+}
+
 // outdatedRequest returns the latest vote request of a candidate that is some terms ahead of a server. It first lets
 // that server time out, because §6 allows it to ignore candidates while it believes that there is a leader.
 func outdatedRequest(c *rig.Cluster, candidate, s *rig.Server) *rig.Request {
 	c.Step("%v is isolated, and times out.", s)
 	c.IsolateAll()
+	c.Sleep(memoryLimit)
 	c.AppliesIf(campaignsIn(c, s, 0), needsTerms)
 	r := voteRequest(c, candidate, s)
 	c.Require(r.Term > s.Term+1 && carriesItsTerm(r), "no vote request had a term that was high enough")

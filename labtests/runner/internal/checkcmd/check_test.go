@@ -98,6 +98,7 @@ func TestReports(t *testing.T) {
 		{"pre-vote", "-run denied-votes|start-on-leader", 0, true, `say nothing about their rules: - a server that cannot win .*: denied-votes ok`},
 		{"pre-vote", "-run denied-votes", 0, false, `0 of 1 scenario passed, 1 not reached \(\d seeds?, `},
 		{"ignores-candidates", "-run from-denied-vote|outdated-candidate|vote-request-terms", 0, true, `4 of 4 scenarios passed`},
+		{"ignores-candidates+remembers-leader", "-count 5 -run from-denied-vote|outdated-candidate", 0, true, `2 of 2 scenarios passed`},
 		{"followers-never-commit", "-run figure-8", 1, false, `did not all apply command 101, .* violates: progress`},
 		{"denies-before-adopting", "-run from-denied-vote", 1, false, `Summary.* stayed in term \d+ after a vote request .* That violates: A server becomes a follower`},
 		{"denies-before-adopting", "-run from-denied-vote|outdated-candidate", 1, false, `tests: steps-down: .* also in: term-from-denied-vote`},

@@ -351,6 +351,9 @@ func (rf *Raft) deleteOnRejection(first, prev int) {
 
 // hasLeader reports whether §6 lets the server ignore a vote request.
 func (rf *Raft) hasLeader() bool {
+	if bug("remembers-leader") { // also as a candidate
+		return time.Since(rf.contact) < 2*electionTimeoutMax
+	}
 	return rf.role == follower && time.Since(rf.contact) < electionTimeoutMin
 }
 
