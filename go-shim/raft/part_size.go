@@ -25,6 +25,7 @@ type measuredSave struct {
 // partSizer chooses the size of a leader's Saves from the duration of earlier ones.
 type partSizer struct {
 	timeout time.Duration // the minimum election timeout
+	scale   int           // see hook.ScaleParts; 0 outside tests
 
 	long  measuredSave
 	short [2]measuredSave // the latest first; a single one could be an outlier
@@ -34,6 +35,10 @@ type partSizer struct {
 	probedAt time.Duration // when it last asked
 }
 
+func (p *partSizer) smallest() int { return partBytesMin / max(p.scale, 1) }
+
+func (p *partSizer) isShort(bytes int) bool { return bytes < shortSaveBytes/max(p.scale, 1) }
+
 func (p *partSizer) isRecent(at, now time.Duration) bool {
 	return at > 0 && now-at <= measurementTimeouts*p.timeout
 }
@@ -41,17 +46,17 @@ func (p *partSizer) isRecent(at, now time.Duration) bool {
 // limit returns the size of a part.
 func (p *partSizer) limit(now time.Duration) int {
 	if !p.isRecent(p.long.endedAt, now) {
-		return partBytesMin
+		return p.smallest()
 	}
-	return max(min(p.fits, partGrowthMax*p.long.bytes), partBytesMin)
+	return max(min(p.fits, partGrowthMax*p.long.bytes), p.smallest())
 }
 
 // batchLimit returns the size of a batch that will probably need one part, once the current Save is measured.
 func (p *partSizer) batchLimit(now time.Duration) int {
 	if !p.isRecent(p.long.endedAt, now) {
-		return partGrowthMax * partBytesMin
+		return partGrowthMax * p.smallest()
 	}
-	return max(p.fits, partBytesMin)
+	return max(p.fits, p.smallest())
 }
 
 // wantsProbe reports whether an empty part must show why the disk is slow. If the cause is the sync and not the
@@ -72,7 +77,7 @@ func (p *partSizer) estimate(save measuredSave) int {
 
 // note follows each Save that changes the log.
 func (p *partSizer) note(save measuredSave) {
-	if save.bytes < shortSaveBytes {
+	if p.isShort(save.bytes) {
 		p.noteShort(save)
 	} else {
 		p.noteLong(save)
@@ -96,7 +101,7 @@ func (p *partSizer) noteLong(save measuredSave) {
 	p.long, p.fits = save, fits
 	canDouble := fits >= min(2*save.bytes, batchBytesMax)
 	isSyncKnownToBeSlow := 4*p.sync() >= save.took
-	isSizeLimited := !canDouble && 2*save.bytes >= partBytesMin
+	isSizeLimited := !canDouble && 2*save.bytes >= p.smallest()
 	if isSizeLimited && !isSyncKnownToBeSlow && !p.isRecent(p.probedAt, now) {
 		p.probes, p.probedAt = len(p.short), now
 	}

@@ -141,7 +141,7 @@ func (b *batch) isProbing() bool { return b.division != nil && b.partLimit == 0 
 
 // needsProbeAfter reports whether the sizer still wants an empty part once it has the result of the current one.
 func (b *batch) needsProbeAfter(sizer *partSizer) bool {
-	if b.saveBytes < shortSaveBytes {
+	if sizer.isShort(b.saveBytes) {
 		return sizer.probes > 1
 	}
 	return sizer.wantsProbe()
@@ -180,5 +180,11 @@ func init() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		return n.replica.writer.lastPart
+	}
+	hook.ScaleParts = func(node any, divisor int) {
+		n := node.(*Node)
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.replica.writer.parts.scale = divisor
 	}
 }

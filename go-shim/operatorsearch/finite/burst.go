@@ -10,8 +10,15 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// slowDiskBytes is what a disk saves in one election timeout during a burst. A full backlog would look like a hung disk.
-const slowDiskBytes = backlogBytes * 3 / 4
+const (
+	// slowDiskBytes is what a disk saves in one election timeout during a burst. A full backlog would look like a hung disk.
+	slowDiskBytes = backlogBytes * 3 / 4
+	// partScale shrinks the smallest part of a batch from 1 MiB to 64 KiB. Package raft keeps a leader only if its disk
+	// saves that much in the minimum election timeout, in which a slow disk here saves 96 KiB.
+	partScale = 16
+	// measuredBytes is the size from which a Save tells a server the speed of its disk.
+	measuredBytes = 64 << 10 / partScale
+)
 
 // burst slows the disks down, and proposes more commands concurrently than the leader's backlog holds. In half of the
 // variants they arrive at all servers. The load alone must cause no election and no unknown outcome.
@@ -28,6 +35,7 @@ func (w *world) burst(s search.Step) {
 	w.Note("let %d servers propose %d commands of %d KiB, with slow disks", len(servers), count, size>>10)
 	w.Count("check 1: a burst")
 	w.locked(func() { w.owedBytes += int64(count * size) })
+	isSudden := leader.disk.seemsFast()
 	w.areDisksSlow.Store(true)
 	defer w.areDisksSlow.Store(false)
 	var calls sync.WaitGroup
@@ -39,10 +47,13 @@ func (w *world) burst(s search.Step) {
 		calls.Wait()
 	})
 	state, failed := leader.node.State(), slices.IndexFunc(errs, isFailureOfBurst)
+	isDeposed := state.Term != term || state.Role != raft.Leader
 	switch {
 	case w.handovers.Load() > handovers:
 		w.Count("exception: a burst fills the leader's log")
-	case state.Term != term || state.Role != raft.Leader:
+	case isDeposed && isSudden:
+		w.Count("exception: a disk is suddenly much slower")
+	case isDeposed:
 		w.Violate(progress, "a burst costs the leadership", "%v led term %d, and is a %v in term %d", leader, term, state.Role, state.Term)
 	case failed >= 0:
 		w.Violate(progress, "a command of a burst fails", "%v: %v", servers[failed%len(servers)], errs[failed])
@@ -56,12 +67,22 @@ func isFailureOfBurst(err error) bool {
 // awaitSlowDisk takes the time of a write during a burst.
 func (d *disk) awaitSlowDisk(change *raft.Change) {
 	w, s := d.host.world, d.host.server.Load()
-	if s == nil || !w.areDisksSlow.Load() {
+	if s == nil {
 		return
 	}
 	bytes := 0
 	for _, entry := range change.Entries {
 		bytes += len(entry.Data)
 	}
-	s.sleep(w.timeout * time.Duration(bytes) / slowDiskBytes)
+	if w.areDisksSlow.Load() {
+		s.sleep(w.timeout * time.Duration(bytes) / slowDiskBytes)
+	} else if bytes >= measuredBytes/2 { // the server also counts the entries' overhead
+		d.lastFastSave.Store(time.Now().UnixNano())
+	}
+}
+
+// seemsFast reports whether the server may still rely on a speed that it has measured outside a burst. It does so for
+// ten minimum election timeouts.
+func (d *disk) seemsFast() bool {
+	return time.Since(time.Unix(0, d.lastFastSave.Load())) <= 10*d.host.world.timeout/2
 }

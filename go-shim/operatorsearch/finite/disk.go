@@ -34,6 +34,8 @@ type disk struct {
 	hasVanished   atomic.Bool // its snapshot directory is gone
 	hasLostLog    atomic.Bool // and so is its log
 
+	lastFastSave atomic.Int64 // in Unix nanoseconds; see seemsFast
+
 	mu            sync.Mutex
 	log           raft.Storage
 	snapshotIndex uint64

@@ -37,6 +37,7 @@
 //   - A forwarded command may fail, or be sent once more, if the leader changes. Its result may be lost
 //     to a snapshot (ErrOvertaken).
 //   - A leader whose log reaches its limit in a burst, because snapshots are slow, may transfer leadership.
+//   - A burst may cost the leadership if the leader has just measured its disk at full speed.
 //   - A backup may fail if a sync fails.
 //   - A DurableFSM may write one snapshot whose follower has just gone, but not two in a row.
 //   - Outside Restore, a successor counts as busy after half an election timeout in a call, and a leader after six.
