@@ -35,7 +35,8 @@ func valueOf(number int) string {
 }
 
 // fillAndRestart writes count keys to a single server, kills it, and measures the time from its start
-// until it returns the key that was written last.
+// until it returns the key that was written last. The page cache stays warm, but pontoon-kv reads its log from the
+// disk, and its restart includes its election. The memory of Redis excludes the child process that rewrites its log.
 func (c *cluster) fillAndRestart(ctx context.Context, count int) (metrics, error) {
 	m := c.members[0]
 	if err := fill(ctx, m.address, count); err != nil {

@@ -4,6 +4,14 @@
 // etcd itself is not in this repository: Go's module proxy has it, and go.mod
 // (3.6) or etcd37.mod says which release. Each Raft gets a scratch module in the folder -work, with
 // this go.mod, and pontoon-etcd puts Pontoon under it as under anybody's module.
+//
+// Some of etcd's tests fail for reasons other than Raft:
+//
+//   - In e2e of 3.6, TestEtcdExampleConfig, TestSnapshotCatchupEntriesFlag, TestV2DeprecationEnforceDefaultValue and
+//     TestConnectionRejectMessage fail on both Rafts, and leave processes behind that make other tests skip.
+//     TestEtcdPeerLocalAddr needs the internet. Run this suite on an idle machine.
+//   - robustness can report "Linearization failed" for a linearizable history if a client sends the same put twice.
+//     The harness then confuses the two puts when it shortens the operations.
 package main
 
 import (

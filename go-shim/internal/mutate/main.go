@@ -1,6 +1,13 @@
 // Command mutate measures tests with a seeded sample of mechanical mutations, and lists those that no
 // test detects. Run it with make mutate, which also isolates it from the network. It needs Linux.
 //
+// Each mutation leaves out a statement, negates a condition, replaces an operand of a logical operator, or moves the
+// boundary of a comparison. The component's own tests run on it, except those that compile programs, and for some
+// components also tests of their users. Another suite may still detect a survivor.
+//
+// A hang counts as a detection, and a mutation that uses up its BUDGET of test time counts as a survivor. The time
+// limits are multiples of what the test normally needs, so waiting on a busy machine does not count.
+//
 // It compiles a copy of the sources once, with each mutation behind a run-time switch. A first run of
 // every test records the switches that the test reaches. Each mutation then meets only those tests,
 // cheapest first, until one fails. Tools that compile each mutant would spend far longer in the compiler.

@@ -1,8 +1,8 @@
 //! Bytes of messages and entries. The only module that names bincode.
 //!
-//! bincode is no longer maintained: 2.0.1 is its last usable release. A hand-written codec of
+//! bincode is no longer maintained: 2.0.1 is its last usable release (RUSTSEC-2025-0141). A hand-written codec of
 //! the same bytes would replace it here, because other serde formats encode integers differently.
-//! The fixtures of messages and of the whole state would check that replacement.
+//! The fixtures of messages and of the whole state would check that replacement, and so would `make test-upgrade`.
 //!
 //! A message is one version byte, then the envelope. Decoding is limited, uses
 //! up its input exactly, and borrows from it, so that a hostile length costs
