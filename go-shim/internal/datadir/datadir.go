@@ -59,6 +59,9 @@ func (d Dir) HasLog() (bool, error) {
 	if name := find(top, "id"); name != "" {
 		return false, fmt.Errorf("%w. If that file is the service's own, rename it, because a server needs the name", d.lostLog(d.IDFile()))
 	}
+	if name := find(top, "id"+spareSuffix); name != "" {
+		return false, d.lostLog(filepath.Join(string(d), name))
+	}
 	if name := find(snapshots, "*.snapshot", "*.part"); name != "" {
 		return false, d.lostLog(filepath.Join(d.Snapshots(), name))
 	}

@@ -29,3 +29,13 @@ func TestIDOfAnInterruptedStartBecomesDurable(t *testing.T) {
 		}
 	}
 }
+
+func TestSpareIDFileShowsThatTheLogIsLost(t *testing.T) {
+	dir := Dir(t.TempDir())
+	if err := os.WriteFile(dir.IDFile()+spareSuffix, []byte("7\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := dir.HasLog(); err == nil {
+		t.Error("the directory counts as empty")
+	}
+}
