@@ -231,3 +231,45 @@ func TestShutdownDoesNotWaitForAllOfALongBurst(t *testing.T) {
 		}
 	})
 }
+
+func TestShutdownInABurstFailsNoWriteOnAFollower(t *testing.T) {
+	for _, servers := range []int{3, 5} {
+		runBurst(t, servers, fastDisk, nil, func(c *burst) {
+			c.disks[c.id].bytesPerSecond.Store(2 * mib)
+			wait := c.propose(c.Context(), 96, 256*kib) // 12 s
+			synctest.Wait()
+			shutdown := concurrently(1, func(int) error { return c.leader.Shutdown(c.Context()) })
+			synctest.Wait()
+			c.expectSuccess([]error{proposeWithin(c.Nodes[c.follower()], time.Minute)})
+			c.expectSuccess(shutdown())
+			wait()
+		})
+	}
+}
+
+func TestShutdownAfterATransferFinishesTheCommittedCommands(t *testing.T) {
+	run := func(f func(c *burst, wait func() []error)) {
+		runBurst(t, 3, fastDisk, nil, func(c *burst) {
+			c.disks[c.id].bytesPerSecond.Store(2 * mib)
+			wait := c.propose(c.Context(), 12, mib)
+			synctest.Wait()
+			c.expectSuccess([]error{c.leader.TransferLeadership(c.Context(), c.follower())})
+			f(c, wait)
+		})
+	}
+	run(func(c *burst, wait func() []error) {
+		c.expectSuccess([]error{c.leader.Shutdown(c.Context())})
+		c.expectSuccess(wait())
+	})
+	run(func(c *burst, wait func() []error) { // but it does not wait for a disk that hangs
+		c.disks[c.id].syncTime.Store(int64(time.Minute))
+		began := time.Now()
+		shutdown := concurrently(1, func(int) error { return c.leader.Shutdown(c.Context()) })
+		<-c.leader.Done()
+		if took := time.Since(began); took > 6*time.Second {
+			c.Errorf("the node stops after %v", took)
+		}
+		shutdown()
+		wait()
+	})
+}
