@@ -53,11 +53,12 @@ func (s *server) checkOwnAddress(o *options, stored string) (problem string, isC
 		}
 		return fmt.Sprintf("%s, but %v: %s", prefix, err, repair), true
 	}
+	isConfirmed := o.givesAddress && address.Clients(o.address) == at
+	if isConfirmed && otherRedisAt(at, s.access.tls, err) == nil {
+		return "", false
+	}
 	if errors.Is(err, errOtherProgram) {
 		return fmt.Sprintf("%s, but %v there: %s", prefix, errOtherProgram, repair), true
-	}
-	if o.givesAddress && address.Clients(o.address) == at {
-		return "", false
 	}
 	return fmt.Sprintf("%s and does not reach itself there: %s, or give -address %s if clients do reach it there", prefix, repair, stored),
 		isDialError(err) && (o.givesAddress || address.IsLocal(at))

@@ -96,11 +96,11 @@ func (s *server) storeOwnAddress(o *options, stored string) error {
 			return nil
 		}
 		found, probeErr := s.probe(clients, s.access.tls)
-		isSilent := probeErr != nil && !errors.Is(probeErr, errOtherProgram)
+		isUnknown := probeErr != nil && otherRedisAt(clients, s.access.tls, probeErr) == nil
 		switch {
 		case probeErr == nil && found.server == o.id && found.cluster == s.node.Identity().Cluster:
 			return nil
-		case probeErr != nil && err != nil, isSilent && !address.IsLocal(clients):
+		case probeErr != nil && err != nil, isUnknown && !address.IsLocal(clients):
 			return nil // watchOwnAddress reports it
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"regexp"
 	"strings"
 	"time"
@@ -22,20 +24,12 @@ var (
 	clientLimitReply = regexp.MustCompile(`^ERR max number of clients reached \(\d+\)$`)
 )
 
-// earlyRelease is a question that changes nothing and needs no password, and the error with which only a
-// release without PROBE replies.
-type earlyRelease struct {
-	question  []string
-	rejection string
-	isFirst   bool // 0.1.0, and not 0.1.1
-}
-
-// earlyReleases are listed by their errors for PROBE, which other programs have too.
-var earlyReleases = map[string]earlyRelease{
-	`ERR unknown command "PROBE"`:     {[]string{"ONCE"}, `ERR wrong number of arguments for "once"`, true},
-	"NOAUTH Authentication required.": {[]string{"AUTH", ""}, "WRONGPASS invalid password", true},
-
-	"ERR unknown command 'PROBE', with args beginning with: ": {[]string{"ONCE"}, "ERR wrong number of arguments for 'once' command", false},
+// signatures are errors with which only pontoon-kv replies to the questions of recognizeWithoutProbe. The value is
+// true for those of release 0.1.0.
+var signatures = map[string]bool{
+	`ERR wrong number of arguments for "once"`:         true,
+	"WRONGPASS invalid password":                       true,
+	"ERR wrong number of arguments for 'once' command": false,
 }
 
 // recognize sets r.identity, or fails unless a release of pontoon-kv replies. The first reply must begin within
@@ -45,20 +39,16 @@ func (r *remote) recognize(firstReply, limit time.Duration) error {
 	r.conn.expect(firstReply, limit)
 	err := r.exchange(&text, identityMax, []string{"PROBE"})
 	identity, isIdentity := parseProbe(text.String())
-	early, mayBeEarly := earlyReleases[rejectionIn(err)]
 	switch {
 	case err == nil && isIdentity:
 		r.identity = identity
 		return nil
 	case clientLimitReply.MatchString(rejectionIn(err)):
 		return err
-	case mayBeEarly:
-		text.Reset()
-		r.conn.expect(limit, 0)
-		err = r.exchange(&text, identityMax, early.question)
-		if rejectionIn(err) == early.rejection {
-			r.identity.isFirstRelease = early.isFirst
-			return nil
+	case isRejection(err):
+		isServer, lateErr := r.recognizeWithoutProbe(rejectionIn(err), limit)
+		if isServer || lateErr != nil {
+			return r.explain(lateErr)
 		}
 	}
 	var evidence string
@@ -71,6 +61,22 @@ func (r *remote) recognize(firstReply, limit time.Duration) error {
 		return r.explain(err)
 	}
 	return fmt.Errorf("%w at %s, which must be a server's -clients address (%s)", errOtherProgram, r.at, evidence)
+}
+
+// recognizeWithoutProbe follows a rejection of PROBE, which can come from release 0.1.0 or 0.1.1, or from a proxy. Its
+// question changes nothing, and needs no password. It returns an error only if the reply is late.
+func (r *remote) recognizeWithoutProbe(rejection string, limit time.Duration) (isServer bool, err error) {
+	question := []string{"ONCE"}
+	if rejection == "NOAUTH Authentication required." { // 0.1.0 says that to ONCE too
+		question = []string{"AUTH", ""}
+	}
+	r.conn.expect(limit, 0)
+	err = r.exchange(io.Discard, identityMax, question)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return false, err
+	}
+	r.identity.isFirstRelease, isServer = signatures[rejectionIn(err)]
+	return isServer, nil
 }
 
 // parseProbe reads a reply to PROBE, and reports whether it is one.

@@ -125,6 +125,39 @@ func TestReleasesWithoutProbeAreRecognized(t *testing.T) {
 	}
 }
 
+func TestServerIsRecognizedThroughAProxyThatRejectsProbe(t *testing.T) {
+	for _, password := range []string{"", "secret"} {
+		server := alone(t, password)
+		for _, rejection := range []string{"-ERR unsupported command", `-ERR unknown command "PROBE"`} {
+			proxy := startProgram(t, func(command string) (string, bool) {
+				if command == "PROBE" {
+					return rejection + "\r\n", true
+				}
+				return strings.TrimSpace(talk(t, server, command+"\r\n")) + "\r\n", true
+			})
+			conn, err := dial(proxy, access{password: password})
+			if err != nil {
+				t.Fatalf("%s, with the password %q: %v", rejection, password, err)
+			}
+			conn.Close()
+			if conn.identity.isFirstRelease {
+				t.Errorf("%s: the server counts as 0.1.0", rejection)
+			}
+		}
+	}
+}
+
+func TestDeclaredAddressMayLeadToAnotherProgramButNotToARedis(t *testing.T) {
+	s := &server{db: newDatabase()}
+	for info, isWrong := range map[string]bool{"HTTP/1.1 400 Bad Request": false, "$22\r\n# Server\r\nexecutable:r": true} {
+		public := "127.0.0.1:1," + startProgram(t, replying(map[string]string{"": info}))
+		o := &options{id: 1, clients: ":2", address: public, givesAddress: true}
+		if problem, isCertain := s.checkOwnAddress(o, public); isCertain != isWrong || (problem != "") != isWrong {
+			t.Errorf("%q: got %q, %v", info, problem, isCertain)
+		}
+	}
+}
+
 func TestOtherProgramIsNeitherAddedNorListed(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
