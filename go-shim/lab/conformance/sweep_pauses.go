@@ -63,7 +63,7 @@ func deposedBeforeLock(c *rig.Cluster) {
 		c.NextRound()
 		leader, _ = currentLeader(c)
 		c.Step("The goroutines of the leader, %v, are held before Lock at %s.", leader, site)
-		expectRecheck(c, c.PauseAtLock(leader, site), leader)
+		expectRecheck(c, leader, site)
 	}
 }
 
@@ -73,7 +73,7 @@ func deposedBeforeEncoding(c *rig.Cluster) {
 	pause := c.PauseAtCall(leader)
 	deposeDuring(c, pause, leader)
 	c.AppliesIf(pause.Held > 0, "no goroutine could be held in Call")
-	resume(c, pause, leader)
+	resume(c, pause, leader, "")
 	expectProgress(c, c.Servers...)
 	c.Expect(pause.Changed == "", "The arguments that %v had passed to %s changed before Call encoded them.", leader, pause.Changed)
 }
@@ -91,7 +91,7 @@ func deposedBeforeSendingSnapshot(c *rig.Cluster) {
 			leader, _ = needsSnapshot(c)
 		}
 		c.Step("The goroutines of the leader, %v, are held before Lock at %s.", leader, site)
-		expectRecheck(c, c.PauseAtLock(leader, site), leader)
+		expectRecheck(c, leader, site)
 	}
 }
 
@@ -124,9 +124,9 @@ func deposeDuring(c *rig.Cluster, pause *rig.Pause, old *rig.Server) (leader, vo
 	return leader, voters[0], commands
 }
 
-// resume ends the pause of a deposed leader.
-func resume(c *rig.Cluster, pause *rig.Pause, old *rig.Server) {
-	if site := pause.HeldAt(); site != "" {
+// resume ends the pause of a deposed leader. site is "" unless the pause is before a lock.
+func resume(c *rig.Cluster, pause *rig.Pause, old *rig.Server, site rig.LockSite) {
+	if site != "" && pause.Held > 0 {
 		c.Test("The goroutines of %v continue with Lock at %s, and all servers are connected.", old, site)
 	} else {
 		c.Test("The goroutines of %v continue, and all servers are connected.", old)
@@ -137,15 +137,16 @@ func resume(c *rig.Cluster, pause *rig.Pause, old *rig.Server) {
 }
 
 // expectRecheck deposes a leader during a pause, and expects that it never acts as the leader of the new term.
-func expectRecheck(c *rig.Cluster, pause *rig.Pause, old *rig.Server) {
+func expectRecheck(c *rig.Cluster, old *rig.Server, site rig.LockSite) {
 	const usurped = "%v called %s with term %d, whose leader is %v."
+	pause := c.PauseAtLock(old, site)
 	leader, voter, commands := deposeDuring(c, pause, old)
 	term := leader.Term
 	if r := requestAsLeader(c, old, leader, voter, term); r != nil {
 		c.Test("Before any held goroutine continues, another goroutine of %v has sent a request.", old)
 		c.Blame(r, usurped, old, r.Method(), term, leader)
 	}
-	resume(c, pause, old)
+	resume(c, pause, old, site)
 	for _, cmd := range commands {
 		c.Expect(!cmd.Accepted || cmd.Term != term, "Start on %v accepted %v in term %d, whose leader is %v.", old, cmd, term, leader)
 	}

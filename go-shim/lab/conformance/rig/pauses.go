@@ -69,14 +69,6 @@ func (p *Pause) End() {
 	close(p.resume)
 }
 
-// HeldAt returns the site at which the pause has held a goroutine before a lock, or "".
-func (p *Pause) HeldAt() LockSite {
-	if p.Held == 0 {
-		return ""
-	}
-	return p.site
-}
-
 func (p *Pause) hold() {
 	p.Held++
 	p.of.c.wake()
