@@ -37,6 +37,15 @@ func JoinDirs(variable string, dirs ...string) (string, error) {
 	return strings.Join(dirs, separator), nil
 }
 
+// PathPreferring is PathWith for a directory that a command can do without. It leaves out one that PATH cannot name.
+func PathPreferring(dir string) string {
+	path, err := PathWith(dir)
+	if err != nil {
+		return os.Getenv("PATH")
+	}
+	return path
+}
+
 // PathWith returns the value of PATH with a directory in front.
 func PathWith(dir string) (string, error) {
 	first, err := JoinDirs("PATH", dir)

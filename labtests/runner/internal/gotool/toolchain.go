@@ -74,12 +74,8 @@ func selectToolchain(dir string) (toolchain, error) {
 	// GOTOOLCHAIN alone would not do: go ignores it in GOPATH mode.
 	bin := filepath.Join(selected.GOROOT, "bin")
 	selected.path = filepath.Join(bin, "go")
-	path, err = PathWith(bin)
-	if err != nil {
-		return selected, err
-	}
 	return selected, errors.Join(
-		os.Setenv("PATH", path),
+		os.Setenv("PATH", PathPreferring(bin)),
 		os.Setenv("GOTOOLCHAIN", "local"),
 		os.Unsetenv("GOROOT"))
 }

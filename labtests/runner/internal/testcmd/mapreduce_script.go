@@ -187,8 +187,7 @@ func foreground(dir string) (string, error) {
 			return "", err
 		}
 	}
-	path, err := gotool.PathWith(dir)
-	return "PATH=" + path, err
+	return "PATH=" + gotool.PathPreferring(dir), nil
 }
 
 // goFlags gives every go that a script starts the flags that the tests are compiled with.

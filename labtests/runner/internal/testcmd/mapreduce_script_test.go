@@ -2,6 +2,7 @@ package testcmd
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 )
@@ -23,5 +24,11 @@ func TestScriptsVerdicts(t *testing.T) {
 	noisy := "*** Starting wc test.\nworker: dialing\n--- wc test: PASS\n"
 	if quiet, all := judge(noisy, false), judge(noisy, true); strings.Contains(string(quiet.Output), "dialing") || string(all.Output) != noisy {
 		t.Errorf("%q, and with -v %q", quiet.Output, all.Output)
+	}
+}
+
+func TestScriptRunsFromADirectoryThatPathCannotName(t *testing.T) {
+	if path, err := foreground(t.TempDir() + "/12:30"); err != nil || path != "PATH="+os.Getenv("PATH") {
+		t.Errorf("got %s, %v", path, err)
 	}
 }
