@@ -111,6 +111,14 @@ func TestMakeParameters(t *testing.T) {
 	}
 }
 
+func TestShellInAPathSeesTheVariablesOfMake(t *testing.T) {
+	dry := exec.Command("make", "-C", root(t), "-n", "test-2A", "YEAR=2020", "LAB=/labs/$$YEAR")
+	dry.Env = append(os.Environ(), "MAKEFLAGS=")
+	if words, err := dry.CombinedOutput(); err != nil || !strings.Contains(string(words), "-lab '/labs/2020'") {
+		t.Errorf("%v\n%s", err, words)
+	}
+}
+
 func TestReleaseRejectsBadArguments(t *testing.T) {
 	out := t.TempDir()
 	for args, want := range map[string]string{
