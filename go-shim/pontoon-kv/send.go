@@ -18,9 +18,8 @@ import (
 const (
 	// redirectPause is the time between two attempts to reach the leader.
 	redirectPause = 50 * time.Millisecond
-	// outputBytes is how much of a reply send holds back in memory, and spoolBytes how much in a temporary file.
+	// outputBytes is how much of a reply send holds back in memory.
 	outputBytes = 2 * valueMax
-	spoolBytes  = 4 << 30
 )
 
 // ask is askInto for a short reply, which it returns.
@@ -113,7 +112,7 @@ func sendCommand(args []string) error {
 
 // printReply prints nothing before the reply is complete, unless it is too long to be held back.
 func printReply(output io.Writer, first string, a access, args []string) error {
-	start := &spool{output: output, room: spoolBytes}
+	start := newSpool(output)
 	defer start.discard()
 	rest := bufio.NewWriterSize(start, outputBytes)
 	if err := askInto(rest, resp.Unlimited, first, a, args); err != nil {

@@ -5,6 +5,9 @@ import (
 	"os"
 )
 
+// spoolBytes is the largest size of a spool's file.
+const spoolBytes = 4 << 30
+
 // spool keeps the start of a long reply in a temporary file. An output that is read slowly, as by a pager, would
 // otherwise stall the connection, which a server with -idle-timeout then closes. If the file is full or cannot be
 // written, the rest goes straight to the output.
@@ -12,6 +15,16 @@ type spool struct {
 	output io.Writer
 	room   int64 // what the file may still take
 	file   *os.File
+}
+
+// newSpool uses no file if the output is one, which does not stall, and could need the same space.
+func newSpool(output io.Writer) *spool {
+	if file, ok := output.(*os.File); ok {
+		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+			return &spool{output: output}
+		}
+	}
+	return &spool{output: output, room: spoolBytes}
 }
 
 func (s *spool) Write(p []byte) (int, error) {

@@ -35,6 +35,18 @@ func TestSpoolHoldsBackWhatFitsAndKeepsTheOrder(t *testing.T) {
 	}
 }
 
+func TestOutputToAFileIsNotSpooled(t *testing.T) {
+	file, err := os.Create(filepath.Join(t.TempDir(), "reply"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	_, err = newSpool(file).Write([]byte("one"))
+	if written, _ := os.ReadFile(file.Name()); err != nil || string(written) != "one" {
+		t.Errorf("the file has %q: %v", written, err)
+	}
+}
+
 func TestSendReadsALongReplyToItsEndBeforeItPrints(t *testing.T) {
 	value := strings.Repeat("v", valueMax)
 	values := "*4\r\n" + strings.Repeat(string(text(value).resp2()), 3)
