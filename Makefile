@@ -14,8 +14,8 @@ quote = '$(subst ','\'',$(1))'
 open := (
 for_make = $(if $(findstring $$$(open),$(value $(1)))$(findstring $${,$(value $(1))),$($(1)),$(value $(1)))
 # Before version 4.4, make passes the variables of its command line to recipes, but not to $(shell).
-given = $(foreach name,$(.VARIABLES),$(if $(filter command,$(origin $(name))),$(name)=$(call quote,$(value $(name)));))
-typed = $(if $(findstring $$$$,$(value $(1))),$(shell $(given) printf %s "$($(1))"),$(call for_make,$(1)))
+given = $(foreach name,$(.VARIABLES),$(if $(filter command,$(origin $(name))),$(call quote,$(name)=$($(name)))))
+typed = $(if $(findstring $$$$,$(value $(1))),$(shell env $(given) $(SHELL) -c $(call quote,printf %s "$($(1))")),$(call for_make,$(1)))
 # zsh and fish pass on the ~ of PREFIX=~/bin. The mark anchors the substitution.
 home = $(subst <start>,,$(subst <start>~/,$(value HOME)/,<start>$(1)))
 # $(call path,NAME) is the path in a variable.

@@ -112,7 +112,7 @@ func TestMakeParameters(t *testing.T) {
 }
 
 func TestShellInAPathSeesTheVariablesOfMake(t *testing.T) {
-	dry := exec.Command("make", "-C", root(t), "-n", "test-2A", "YEAR=2020", "LAB=/labs/$$YEAR")
+	dry := exec.Command("make", "-C", root(t), "-n", "test-2A", "UID=1000", "CENTURY=20", "YEAR=$(CENTURY)20", "LAB=/labs/$$YEAR")
 	dry.Env = append(os.Environ(), "MAKEFLAGS=")
 	if words, err := dry.CombinedOutput(); err != nil || !strings.Contains(string(words), "-lab '/labs/2020'") {
 		t.Errorf("%v\n%s", err, words)
