@@ -9,7 +9,7 @@ import (
 )
 
 // moduleVersion is the version of this source tree. It equals the version in Cargo.toml.
-const moduleVersion = "0.1.11"
+const moduleVersion = "0.1.12"
 
 var isVersionChecked atomic.Bool
 
