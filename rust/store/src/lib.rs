@@ -63,6 +63,8 @@
 //!
 //! Other files stay as they are. That includes a file named `log-N` whose content shows that it is not a segment.
 //!
+//! The store holds its [`Directory`] open. It changes no other directory, even if one is mounted or moved to its path.
+//!
 //! # Format, version 2
 //!
 //! Integers are little-endian. The manifest consists of these fields, of 8 bytes each:
@@ -165,6 +167,7 @@
 
 mod batch;
 mod buffer;
+mod directory;
 mod discarded;
 mod error;
 mod files;
@@ -187,9 +190,10 @@ mod store;
 pub mod mutant;
 
 pub use batch::{Batch, Kind};
+pub use directory::Directory;
 pub use discarded::DiscardedEnd;
 pub use error::Error;
-pub use files::{Directory, File, Folder};
+pub use files::{File, Folder};
 pub use format::Format;
 pub use report::{GroupReport, Report, check, check_with_end};
 pub use store::{Location, Locator, Options, Store, StoredEntries};

@@ -12,6 +12,7 @@ mod foreign_files;
 mod kit;
 mod migration;
 mod page_cache;
+mod paths;
 mod processes;
 mod reads;
 mod shrink;

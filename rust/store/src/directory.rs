@@ -1,0 +1,290 @@
+//! A store's directory on the real file system.
+
+use std::fs;
+use std::io;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, fchown};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, Stat};
+use rustix::fs::{chmodat, fstat, openat, renameat, stat, statat, unlinkat};
+use rustix::io::Errno;
+
+use crate::files::Folder;
+use crate::{manifest, segment_names};
+
+pub(crate) const LOCK_NAME: &str = "lock";
+/// Only the owner has access to a store.
+const FILE_MODE: Mode = Mode::RUSR.union(Mode::WUSR);
+const DIRECTORY_MODE: u32 = 0o700;
+
+/// A directory of the file system, which is locked against other users of the store until this
+/// value is dropped.
+///
+/// It stays open, and every change is relative to it. If its path comes to lead elsewhere, as after a mount or a
+/// rename, [`files`](Folder::files) fails with [`io::ErrorKind::NotFound`], and the other directory is not changed.
+#[derive(Debug)]
+pub struct Directory {
+    path: PathBuf,
+    /// Only `follow_files` replaces it.
+    held: Mutex<fs::File>,
+    /// `None` only for a read-only directory without a lock file.
+    lock: Option<fs::File>,
+    is_read_only: bool,
+}
+
+impl Drop for Directory {
+    fn drop(&mut self) {
+        // Closing the file is not enough: a child process shares the lock between fork and exec.
+        if let Some(lock) = &self.lock {
+            let _ = lock.unlock();
+        }
+    }
+}
+
+impl Directory {
+    /// Opens the directory, creates it if it does not exist, and makes it private to its owner.
+    ///
+    /// # Errors
+    /// [`io::ErrorKind::WouldBlock`]: this or another process already has it open.
+    pub fn open(path: impl Into<PathBuf>) -> io::Result<Directory> {
+        let path = std::path::absolute(path.into())?;
+        create_folder(&path)?;
+        // A process that made it may have ended just before it was durable. Where the folder
+        // above cannot be synced, nobody has made one in it.
+        let _ = sync_folder(&path.join(".."));
+        let mut directory = Directory::unlocked(path)?;
+        if !directory.files()?.iter().any(|name| is_own(name)) {
+            // A new store never consists of the lock alone, which therefore proves that files are missing.
+            directory.open_or_create(manifest::NEW_NAME)?;
+            directory.sync()?;
+        }
+        directory.lock(directory.open_or_create(LOCK_NAME)?)?;
+        directory.make_private()?;
+        Ok(directory)
+    }
+
+    /// Opens an existing directory, and creates no file in it.
+    ///
+    /// # Errors
+    /// As for [`open`](Directory::open).
+    pub fn open_existing(path: impl Into<PathBuf>) -> io::Result<Directory> {
+        let mut directory = Directory::unlocked(path.into())?;
+        directory.lock(Folder::open(&directory, LOCK_NAME)?)?;
+        Ok(directory)
+    }
+
+    /// Opens a directory without write access. Other readers may have it open, but no writer.
+    pub(crate) fn open_read_only(path: &Path) -> io::Result<Directory> {
+        let mut directory = Directory::unlocked(path.into())?;
+        directory.is_read_only = true;
+        match Folder::open(&directory, LOCK_NAME) {
+            Ok(file) => directory.lock(file)?,
+            // Copies often leave the lock file out, and a writer would have created it.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => return Err(error),
+        }
+        Ok(directory)
+    }
+
+    /// Takes access away from other users, whom an older version or a copy may have given it.
+    /// A directory that also holds other files keeps its mode.
+    fn make_private(&self) -> io::Result<()> {
+        let (own, others): (Vec<_>, Vec<_>) = self.files()?.into_iter().partition(|name| is_own(name));
+        let files = own.iter().map(|name| (name.as_str(), FILE_MODE));
+        for (name, mode) in files.chain(others.is_empty().then_some((".", Mode::RWXU))) {
+            let is_shared = |found: Stat| Mode::from_raw_mode(found.st_mode).intersects(Mode::RWXG | Mode::RWXO);
+            if self.stat(name).is_ok_and(is_shared) {
+                // This fails for another user's files and on file systems without modes.
+                let _ = chmodat(&*self.held(), name, mode, AtFlags::empty());
+            }
+        }
+        Ok(())
+    }
+
+    fn unlocked(path: PathBuf) -> io::Result<Directory> {
+        // The process may change its working directory later.
+        let path = std::path::absolute(path)?;
+        Ok(Directory {
+            held: open_directory(&path)?.into(),
+            path,
+            lock: None,
+            is_read_only: false,
+        })
+    }
+
+    fn lock(&mut self, file: fs::File) -> io::Result<()> {
+        match self.is_read_only {
+            true => file.try_lock_shared()?,
+            false => file.try_lock()?,
+        }
+        self.lock = Some(file);
+        Ok(())
+    }
+
+    fn held(&self) -> MutexGuard<'_, fs::File> {
+        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn stat(&self, name: &str) -> Result<Stat, Errno> {
+        statat(&*self.held(), name, AtFlags::empty())
+    }
+
+    /// Describes a link itself, and not its target.
+    fn stat_link(&self, name: &str) -> Result<Stat, Errno> {
+        statat(&*self.held(), name, AtFlags::SYMLINK_NOFOLLOW)
+    }
+
+    fn is_own_lock(&self, found: Result<Stat, Errno>) -> bool {
+        let is_same_as = |lock| found.is_ok_and(|found| is_same(&found, lock));
+        self.lock.as_ref().is_some_and(is_same_as)
+    }
+
+    /// Takes the directory at the path if the store's own files were moved into it, which its lock file shows.
+    /// Otherwise new segments would be created apart from the old ones.
+    fn follow_files(&self) -> io::Result<()> {
+        if self.is_own_lock(stat(self.path.join(LOCK_NAME))) && self.check_path().is_err() {
+            let found = open_directory(&self.path)?;
+            if self.is_own_lock(statat(&found, LOCK_NAME, AtFlags::empty())) {
+                *self.held() = found;
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails with [`io::ErrorKind::NotFound`] if a restart would not find this directory at its path.
+    fn check_path(&self) -> io::Result<()> {
+        let lost = |cause: &str| Err(io::Error::new(io::ErrorKind::NotFound, cause));
+        match stat(&self.path) {
+            Ok(found) if is_same(&found, &self.held()) => Ok(()),
+            Ok(_) => lost("it was replaced by a copy or by another directory"),
+            Err(error @ (Errno::ACCESS | Errno::NOTDIR | Errno::LOOP)) => lost(&error.to_string()),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Whether the directory has a manifest without this store's lock file, as after a restore into it.
+    fn has_another_store(&self) -> bool {
+        self.stat(manifest::NAME).is_ok() && !self.is_own_lock(self.stat(LOCK_NAME))
+    }
+
+    fn open_with(&self, name: &str, flags: OFlags) -> io::Result<fs::File> {
+        self.follow_files()?;
+        let open = || openat(&*self.held(), name, flags | OFlags::CLOEXEC, FILE_MODE);
+        Ok(rustix::io::retry_on_intr(open)?.into())
+    }
+
+    fn open_or_create(&self, name: &str) -> io::Result<fs::File> {
+        match self.create_new(name) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Folder::open(self, name),
+            result => result,
+        }
+    }
+
+    /// Creates a file with the manifest's owner, so that a tool that runs as root does not lock the
+    /// server out. It never follows a link, whose target would get that owner.
+    fn create_new(&self, name: &str) -> io::Result<fs::File> {
+        let file = self.open_with(name, OFlags::RDWR | OFlags::CREATE | OFlags::EXCL)?;
+        if let Ok(manifest) = self.stat_link(manifest::NAME)
+            && manifest.st_uid != file.metadata()?.uid()
+        {
+            // Only root may do this. Other users share a store through its group.
+            let _ = fchown(&file, Some(manifest.st_uid), Some(manifest.st_gid));
+        }
+        Ok(file)
+    }
+}
+
+fn open_directory(path: &Path) -> io::Result<fs::File> {
+    let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
+    Ok(rustix::io::retry_on_intr(|| openat(CWD, path, flags, Mode::empty()))?.into())
+}
+
+/// An open file that cannot be examined counts as the same, because nothing shows that it was replaced.
+fn is_same(found: &Stat, file: &fs::File) -> bool {
+    let id = |stat: &Stat| (stat.st_dev, stat.st_ino);
+    fstat(file).ok().is_none_or(|open| id(&open) == id(found))
+}
+
+/// Whether a store has files of this name.
+fn is_own(name: &str) -> bool {
+    [LOCK_NAME, manifest::NAME, manifest::NEW_NAME].contains(&name) || segment_names::is_segment(name)
+}
+
+/// Makes a folder and those above it, each durable in the one above.
+fn create_folder(path: &Path) -> io::Result<()> {
+    let Some(above) = path.parent().filter(|_| !path.is_dir()) else {
+        return Ok(());
+    };
+    create_folder(above)?;
+    fs::DirBuilder::new().mode(DIRECTORY_MODE).create(path)?;
+    sync_folder(above)
+}
+
+fn sync_folder(path: &Path) -> io::Result<()> {
+    fs::File::open(path)?.sync_all()
+}
+
+impl Folder for Directory {
+    type File = fs::File;
+
+    fn name(&self) -> String {
+        self.path.display().to_string()
+    }
+
+    fn files(&self) -> io::Result<Vec<String>> {
+        self.follow_files()?;
+        self.check_path()?;
+        let mut names = Vec::new();
+        for entry in Dir::new(self.open_with(".", OFlags::RDONLY | OFlags::DIRECTORY)?)? {
+            names.push(entry?.file_name().to_string_lossy().into_owned());
+        }
+        names.retain(|name| name != "." && name != "..");
+        Ok(names)
+    }
+
+    fn open(&self, name: &str) -> io::Result<fs::File> {
+        match self.is_read_only {
+            true => self.open_with(name, OFlags::RDONLY),
+            false => self.open_with(name, OFlags::RDWR),
+        }
+    }
+
+    fn create(&self, name: &str) -> io::Result<fs::File> {
+        match self.create_new(name) {
+            // A file that another user left is replaced, and so is a link, whose target is not the store's.
+            // The first manifest stays: see `Directory::open`.
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+                let is_link = |found: Stat| FileType::from_raw_mode(found.st_mode) == FileType::Symlink;
+                if self.stat(manifest::NAME).is_ok() || self.stat_link(name).is_ok_and(is_link) {
+                    self.remove(name)?;
+                    return self.create_new(name);
+                }
+                let file = Folder::open(self, name)?;
+                file.set_len(0)?;
+                Ok(file)
+            }
+            result => result,
+        }
+    }
+
+    fn rename(&self, from: &str, to: &str) -> io::Result<()> {
+        let held = self.held();
+        Ok(renameat(&*held, from, &*held, to)?)
+    }
+
+    fn remove(&self, name: &str) -> io::Result<()> {
+        Ok(unlinkat(&*self.held(), name, AtFlags::empty())?)
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        self.held().sync_all()
+    }
+
+    fn is_replaced(&self, name: &str, file: &fs::File) -> bool {
+        match self.stat(name) {
+            Ok(found) => !is_same(&found, file),
+            Err(error) => error == Errno::NOENT && self.has_another_store(),
+        }
+    }
+}
