@@ -85,6 +85,8 @@ impl File for fs::File {
     }
 
     fn write_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        #[cfg(target_os = "linux")]
+        drop_cache_ahead(self, offset, bytes.len() as u64);
         self.write_all_at(bytes, offset)
     }
 
@@ -114,5 +116,17 @@ impl File for fs::File {
         use rustix::fs::{FallocateFlags, fallocate};
         let mode = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
         Ok(fallocate(self, mode, from, to.saturating_sub(from))?)
+    }
+}
+
+/// Drops the cached pages from the first one that a write enters to the end of the file.
+///
+/// Linux caches a long write or a read-ahead in folios of up to 2 MiB. A short write into one is charged as the whole
+/// folio, and its sync walks through all of it. A log is written in order, so no reader needs these pages.
+#[cfg(target_os = "linux")]
+fn drop_cache_ahead(file: &fs::File, offset: u64, bytes: u64) {
+    let next_page = offset.next_multiple_of(crate::store::PAGE_BYTES);
+    if next_page < offset + bytes {
+        let _ = rustix::fs::fadvise(file, next_page, None, rustix::fs::Advice::DontNeed);
     }
 }

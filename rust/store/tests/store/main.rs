@@ -2,6 +2,7 @@
 
 mod access;
 mod bit_errors;
+mod charged_bytes;
 mod copies;
 mod crashes;
 mod damage;
