@@ -62,12 +62,12 @@ func (c *Config) inspect() (hook.StorageInfo, error) {
 }
 
 // claim makes the directory that inspect has described belong to this server.
-func (c *Config) claim(disk *storage.Disk, info hook.StorageInfo, fsm raft.FSM) (err error) {
-	dir, log := datadir.Dir(c.Dir), disk.Group(datadir.Group)
+func (c *Config) claim(dir *datadir.Pinned, disk *storage.Disk, info hook.StorageInfo, fsm raft.FSM) (err error) {
+	log := disk.Group(datadir.Group)
 	switch {
 	case info.IsEmpty: // the log may hold the ID of an earlier start
 		if now, err := dir.Describe(log); err != nil || !now.IsEmpty {
-			return errors.Join(err, fmt.Errorf("cluster: %s changed while the server started", dir))
+			return errors.Join(err, fmt.Errorf("cluster: %s changed while the server started", c.Dir))
 		}
 		err = disk.Drop(datadir.Group)
 	case info.AwaitsAddress: // a new cluster ID keeps copies of this directory apart

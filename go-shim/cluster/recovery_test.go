@@ -39,8 +39,8 @@ func (s *site) writeJoiner(host string, id uint64, from string) {
 	s.must(err)
 	defer disk.Close()
 	s.must(disk.Group(datadir.Group).Save(&raft.Change{Term: stored.Term + 1, EntriesFrom: 1, Entries: stored.Entries[:info.LastIndex]}))
-	s.must(dir.SetID(id))
-	s.must(dir.SetAddress(address(host)))
+	s.must(dir.Pin().SetID(id))
+	s.must(dir.Pin().SetAddress(address(host)))
 }
 
 func TestJoinerOfARecoveredClusterStartsNoClusterOfItsOwn(t *testing.T) {

@@ -141,7 +141,7 @@ func (o *options) planMove(log raft.Storage, link *network) (plan move, err erro
 func (o *options) writeMoveFile(lines []string) error {
 	slices.Sort(lines)
 	text := strings.Join(slices.Compact(lines), "\n") + "\n"
-	return atomicfile.Write(o.moveFile(), []byte(text), func(staged, path string) error {
+	return atomicfile.Write(o.opened.Home, o.moveFile(), []byte(text), func(staged, path string) error {
 		_ = owner.Prepare(staged, path) // root may lack the right, and this server can read its own file
 		return nil
 	})
@@ -201,5 +201,5 @@ func (s *server) followMove(o *options, outdated []raft.Member) {
 			return false
 		})
 	}
-	os.Remove(o.moveFile())
+	o.opened.Home.Remove(o.moveFile())
 }

@@ -24,6 +24,7 @@ func TestMoveFileNeedsNoRightToChangeOwners(t *testing.T) {
 	defer syscall.Setfsuid(os.Geteuid())
 	o := &options{}
 	o.data = datadir.Dir(dir)
+	o.opened = o.data.Pin()
 	if err := o.writeMoveFile([]string{"1=old:1,old:2"}); err != nil {
 		t.Error(err)
 	}

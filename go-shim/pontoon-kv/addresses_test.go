@@ -13,6 +13,7 @@ func TestOldAddressStaysHiddenWhenTheLogHasTheNewOne(t *testing.T) {
 	members := []raft.Member{{ID: 1, Address: "new:1,new:2"}, {ID: 2, Address: "new:3,new:4"}}
 	o, log, link := &options{id: 2, address: members[1].Address, members: members}, &storage.Memory{}, &network{}
 	o.data = datadir.Dir(t.TempDir())
+	o.opened = o.data.Pin()
 	if err := raft.Bootstrap(log, members...); err != nil {
 		t.Fatal(err)
 	}

@@ -19,14 +19,17 @@ func (c *Config) files(fsm FSM, transport Transport, storage *describedStorage, 
 	if _, ok := transport.(Fetcher); !ok {
 		return nil, fmt.Errorf("%w: SnapshotDir is set, and the Transport does not implement Fetcher", ErrConfig)
 	}
-	settings := c.settings()
-	dir, err := snapdir.Open(c.SnapshotDir, settings.logReserveMax())
+	settings, logDir := c.settings(), ""
+	if storage.Log != nil {
+		logDir = storage.Log.Dir()
+	}
+	dir, err := snapdir.Open(c.SnapshotDir, logDir, settings.logReserveMax())
 	if err == snapdir.ErrLocked {
 		return nil, fmt.Errorf("%w: SnapshotDir: another node uses %s: give each node its own directory, even within one process", ErrConfig, c.SnapshotDir)
 	} else if err != nil {
 		return nil, fmt.Errorf("%w: SnapshotDir: %w", ErrConfig, err)
 	}
-	if err := c.checkLogExists(dir.Path, storage, stored); err != nil {
+	if err := c.checkLogExists(dir, storage, stored); err != nil {
 		dir.Close()
 		return nil, err
 	}
@@ -47,7 +50,7 @@ type VolatileStorage interface {
 
 // checkLogExists rejects a storage on which no node has run if dir has a snapshot. The log was then
 // lost or is elsewhere, and a node would start empty and delete what may be the last copy.
-func (c *Config) checkLogExists(dir string, storage *describedStorage, stored *Stored) error {
+func (c *Config) checkLogExists(dir *snapdir.Dir, storage *describedStorage, stored *Stored) error {
 	if storage.IsVolatile {
 		return nil
 	}
@@ -55,7 +58,7 @@ func (c *Config) checkLogExists(dir string, storage *describedStorage, stored *S
 	if !isNew || len(stored.Entries) > 1 || len(stored.Entries) == 1 && !isBootstrapped(stored) {
 		return nil
 	}
-	entries, err := os.ReadDir(dir)
+	entries, err := os.ReadDir(dir.Path)
 	if err != nil {
 		return fmt.Errorf("%w: SnapshotDir: %w", ErrConfig, err)
 	}
@@ -63,7 +66,7 @@ func (c *Config) checkLogExists(dir string, storage *describedStorage, stored *S
 		// A durable storage is only rejected, so even a renamed snapshot counts. Otherwise the file is moved.
 		isEvidence := storage.IsDurable || snapdir.IsOwn(entry)
 		if isEvidence && strings.HasSuffix(entry.Name(), ".snapshot") {
-			if err := c.keepOrphan(storage, entry.Name()); err != nil {
+			if err := c.keepOrphan(storage, dir, entry.Name()); err != nil {
 				return err
 			}
 		}

@@ -110,18 +110,19 @@ func (a *Authority) WriteHost(folder, host string) error {
 	if err := atomicfile.MkdirAll(filepath.Clean(folder), os.Mkdir); err != nil {
 		return err
 	}
+	own := pairIn(folder, "server")
 	switch trusted := pairIn(folder, "authority"); {
 	case a.isIn(trusted.certificate):
 		err = atomicfile.Sync(trusted.certificate) // an operator may just have edited it
 	case exists(trusted.key):
 		err = fmt.Errorf("transport: %s holds another authority: write the server's files to another directory", folder)
 	default:
-		err = replaceCertificate(trusted.certificate, a.certificate.Raw)
+		err = trusted.replaceCertificate(a.certificate.Raw)
 	}
 	if err != nil {
 		return err
 	}
-	return pairIn(folder, "server").replace(der, key)
+	return own.replace(der, key)
 }
 
 // isIn reports whether a PEM file contains the authority's certificate.

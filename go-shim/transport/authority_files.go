@@ -12,21 +12,26 @@ import (
 
 	"pontoon.dev/go-shim/internal/atomicfile"
 	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/internal/pinned"
 	"pontoon.dev/go-shim/internal/textfile"
 )
 
 // pairFiles has the paths of a certificate and of its private key, which are in one directory.
-type pairFiles struct{ certificate, key string }
+type pairFiles struct {
+	certificate, key string
+	home             pinned.Dir
+}
 
 func pairIn(dir, name string) pairFiles {
-	return pairFiles{filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key")}
+	home, _ := pinned.Pin(dir) // if it is missing, it is pinned again after it was created
+	return pairFiles{filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key"), home}
 }
 
 func (p pairFiles) dir() string { return filepath.Dir(p.key) }
 
 func (p pairFiles) remove() {
-	os.Remove(p.key)
-	os.Remove(p.certificate)
+	p.home.Remove(p.key)
+	p.home.Remove(p.certificate)
 }
 
 // ensureAuthority creates an authority unless p has one, or finishes a creation that was interrupted.
@@ -38,6 +43,10 @@ func (p pairFiles) ensureAuthority(cluster string) error {
 		return nil
 	}
 	if isUnwritten(p.key) && !exists(p.certificate) {
+		if err := atomicfile.MkdirAll(p.dir(), os.Mkdir); err != nil {
+			return fmt.Errorf("creating an authority: %w", err)
+		}
+		p.home, _ = pinned.Pin(p.dir()) // after an error, the first change fails
 		err := p.createAuthority(cluster)
 		hasLostRace := errors.Is(err, os.ErrExist) && exists(p.key)
 		if err != nil && !hasLostRace {
@@ -60,18 +69,15 @@ func (p pairFiles) createAuthority(cluster string) error {
 	if err != nil {
 		return err
 	}
-	if err := atomicfile.MkdirAll(p.dir(), os.Mkdir); err != nil {
-		return err
-	}
 	if isPlaceholder(p.key) {
-		os.Remove(p.key)
+		p.home.Remove(p.key)
 	}
 	staged, err := p.stage(a.certificate.Raw, a.key)
 	if err != nil {
 		return err
 	}
 	if err = atomicfile.Sync(p.dir()); err == nil {
-		err = renameToNew(staged.key, p.key)
+		err = renameToNew(p.home, staged.key, p.key)
 	}
 	if err != nil {
 		staged.remove()
@@ -95,7 +101,7 @@ func (p pairFiles) publishCertificate(staged string) error {
 		return err
 	}
 	// With ErrNotExist, a concurrent call has renamed it.
-	if err := os.Rename(staged, p.certificate); !errors.Is(err, os.ErrNotExist) {
+	if err := p.home.Rename(staged, p.certificate); !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	return nil
@@ -109,10 +115,10 @@ func (p pairFiles) replace(certificate []byte, key crypto.PrivateKey) error {
 		return err
 	}
 	defer staged.remove()
-	if err := os.Rename(staged.key, p.key); err != nil {
+	if err := p.home.Rename(staged.key, p.key); err != nil {
 		return err
 	}
-	if err := os.Rename(staged.certificate, p.certificate); err != nil {
+	if err := p.home.Rename(staged.certificate, p.certificate); err != nil {
 		return err
 	}
 	return atomicfile.Sync(p.dir())
@@ -124,33 +130,34 @@ func (p pairFiles) stage(certificate []byte, key crypto.PrivateKey) (staged pair
 	if err != nil {
 		return staged, err
 	}
-	if staged.certificate, err = stagePEM(p.certificate, "CERTIFICATE", certificate); err != nil {
+	staged.home = p.home
+	if staged.certificate, err = stagePEM(p.home, p.certificate, "CERTIFICATE", certificate); err != nil {
 		return staged, err
 	}
-	if staged.key, err = stagePEM(p.key, "PRIVATE KEY", secret); err != nil {
-		os.Remove(staged.certificate)
+	if staged.key, err = stagePEM(p.home, p.key, "PRIVATE KEY", secret); err != nil {
+		p.home.Remove(staged.certificate)
 	}
 	return staged, err
 }
 
 // replaceCertificate writes a certificate without a key. The caller syncs the directory.
-func replaceCertificate(path string, der []byte) error {
-	staged, err := stagePEM(path, "CERTIFICATE", der)
+func (p pairFiles) replaceCertificate(der []byte) error {
+	staged, err := stagePEM(p.home, p.certificate, "CERTIFICATE", der)
 	if err != nil {
 		return err
 	}
-	defer os.Remove(staged)
-	return os.Rename(staged, path)
+	defer p.home.Remove(staged)
+	return p.home.Rename(staged, p.certificate)
 }
 
 // stagePEM writes the temporary file that will become path, so that a running server never reads half of it.
-func stagePEM(path, kind string, der []byte) (string, error) {
-	staged, err := atomicfile.Stage(filepath.Dir(path), pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
+func stagePEM(dir pinned.Dir, path, kind string, der []byte) (string, error) {
+	staged, err := atomicfile.Stage(dir, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 	if err != nil {
 		return "", err
 	}
 	if err := hook.PrepareCertificateFile(staged, path); err != nil {
-		os.Remove(staged)
+		dir.Remove(staged)
 		return "", err
 	}
 	return staged, nil
@@ -158,17 +165,17 @@ func stagePEM(path, kind string, der []byte) (string, error) {
 
 // renameToNew is os.Rename, but fails if the target exists. The file systems of removable drives lack
 // hard links, so there it reserves the name with an empty placeholder.
-func renameToNew(from, to string) error {
-	if os.Link(from, to) == nil {
-		os.Remove(from)
+func renameToNew(dir pinned.Dir, from, to string) error {
+	if dir.Change(func() error { return os.Link(from, to) }) == nil {
+		dir.Remove(from)
 		return nil
 	}
-	placeholder, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	placeholder, err := dir.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY)
 	if err != nil {
 		return err
 	}
 	placeholder.Close()
-	return os.Rename(from, to)
+	return dir.Rename(from, to)
 }
 
 // isPlaceholder reports whether path is an empty file beside a staged one, as an interrupted renameToNew leaves it.

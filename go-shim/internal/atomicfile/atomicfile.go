@@ -11,21 +11,26 @@ import (
 	"strings"
 	"syscall"
 
+	"pontoon.dev/go-shim/internal/pinned"
 	"pontoon.dev/go-shim/internal/volume"
 )
 
 const stagedPrefix = ".new-"
 
 // Stage writes and syncs a private temporary file in dir, and returns its path.
-func Stage(dir string, content []byte) (string, error) {
-	file, err := os.CreateTemp(dir, stagedPrefix)
+func Stage(dir pinned.Dir, content []byte) (string, error) {
+	var file *os.File
+	err := dir.Change(func() (err error) {
+		file, err = os.CreateTemp(dir.Path, stagedPrefix)
+		return err
+	})
 	if err != nil {
 		return "", err
 	}
-	disk := volume.Of(dir)
+	disk := volume.Of(dir.Path)
 	_, err = disk.Write(file, content)
 	if err = errors.Join(err, disk.Sync(file), file.Close()); err != nil {
-		os.Remove(file.Name())
+		dir.Remove(file.Name())
 		return "", err
 	}
 	return file.Name(), nil
@@ -42,20 +47,20 @@ func Staged(dir string) (paths []string) {
 	return paths
 }
 
-// Write creates or replaces a private file, durably. It calls prepare before the rename.
-func Write(path string, content []byte, prepare func(staged, path string) error) error {
+// Write creates or replaces a private file in dir, durably. It calls prepare before the rename.
+func Write(dir pinned.Dir, path string, content []byte, prepare func(staged, path string) error) error {
 	if old, err := os.ReadFile(path); err == nil && bytes.Equal(old, content) {
 		return Sync(path, filepath.Dir(path)) // this works on a full disk too
 	}
-	staged, err := Stage(filepath.Dir(path), content)
+	staged, err := Stage(dir, content)
 	if err != nil {
 		return err
 	}
-	defer os.Remove(staged)
+	defer dir.Remove(staged)
 	if err := prepare(staged, path); err != nil {
 		return err
 	}
-	if err := os.Rename(staged, path); err != nil {
+	if err := dir.Rename(staged, path); err != nil {
 		return err
 	}
 	return Sync(filepath.Dir(path))

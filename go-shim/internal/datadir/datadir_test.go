@@ -23,7 +23,7 @@ func TestIDOfAnInterruptedStartBecomesDurable(t *testing.T) {
 			disk.FailSync(1)
 			disk.Sync(file)
 		}
-		err = dir.SetID(7)
+		err = dir.Pin().SetID(7)
 		if id, _ := dir.ID(); err != nil || id != 7 || !disk.IsDurable("id") {
 			t.Errorf("failed sync %t: SetID returns %v, the ID is %d, durable %t", hasFailedSync, err, id, disk.IsDurable("id"))
 		}

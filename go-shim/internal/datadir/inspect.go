@@ -77,6 +77,7 @@ func summary(info hook.StorageInfo) string {
 // Recover makes the stopped server the only member of a new cluster, at address, and returns its ID.
 // The argument id is 0, unless no file names the server.
 func (d Dir) Recover(id uint64, address string) (uint64, error) {
+	home := d.Pin()
 	if _, err := d.Verify(); err != nil {
 		return 0, err
 	}
@@ -88,13 +89,13 @@ func (d Dir) Recover(id uint64, address string) (uint64, error) {
 	} else if info.ID != 0 && info.ID != id {
 		return 0, fmt.Errorf("%s belongs to server %d, and keeps that ID: leave out -id", d, info.ID)
 	}
-	disk, err := storage.Open(d.Log())
+	disk, err := home.OpenLog()
 	if err != nil {
 		return 0, err
 	}
 	err = raft.RecoverAt(raft.Config{ID: id}, disk.Group(Group), address)
 	if err == nil {
-		d.moveAddress(info.Address, address)
+		home.moveAddress(info.Address, address)
 	}
 	return id, errors.Join(err, disk.Close())
 }

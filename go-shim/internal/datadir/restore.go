@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 
 	"pontoon.dev/go-shim/internal/owner"
+	"pontoon.dev/go-shim/internal/pinned"
 	"pontoon.dev/go-shim/raft"
-	"pontoon.dev/go-shim/storage"
 )
 
 // Restore fills an empty data directory from a backup, for server id at address. If the backup is
@@ -19,11 +19,15 @@ func (d Dir) Restore(id uint64, address string, backup io.Reader) (raft.BackupIn
 	if _, err := d.HasLog(); err != nil {
 		return raft.BackupInfo{}, err
 	}
-	entries, err := os.ReadDir(dir)
+	home, err := pinned.Pin(dir)
 	isNew := errors.Is(err, os.ErrNotExist)
 	if isNew {
-		err = owner.MkdirAll(dir)
+		if err := owner.MkdirAll(dir); err != nil {
+			return raft.BackupInfo{}, err
+		}
+		home, _ = pinned.Pin(dir) // ReadDir reports an error
 	}
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return raft.BackupInfo{}, err
 	}
@@ -33,46 +37,47 @@ func (d Dir) Restore(id uint64, address string, backup io.Reader) (raft.BackupIn
 		}
 	}
 	staged := d.Staging()
-	if err := os.Mkdir(string(staged), 0o700); err != nil {
+	if err := home.Change(func() error { return os.Mkdir(string(staged), 0o700) }); err != nil {
 		return raft.BackupInfo{}, err
 	}
-	info, err := staged.stage(id, address, backup)
+	info, err := staged.Pin().stage(id, address, backup)
 	if err != nil {
-		err = errors.Join(err, os.RemoveAll(string(staged)))
+		err = errors.Join(err, home.Change(func() error { return os.RemoveAll(string(staged)) }))
 		if isNew {
-			os.Remove(dir)
+			home.Remove(dir)
 		}
 		return raft.BackupInfo{}, err
 	}
-	return info, publish(string(staged), dir)
+	return info, publish(string(staged), home)
 }
 
 // stage writes a complete data directory.
-func (d Dir) stage(id uint64, address string, backup io.Reader) (raft.BackupInfo, error) {
-	disk, err := storage.Open(d.Log())
+func (p *Pinned) stage(id uint64, address string, backup io.Reader) (raft.BackupInfo, error) {
+	disk, err := p.OpenLog()
 	if err != nil {
 		return raft.BackupInfo{}, err
 	}
-	info, err := raft.Restore(raft.Config{ID: id, SnapshotDir: d.Snapshots()}, disk.Group(Group), address, backup)
+	info, err := raft.Restore(raft.Config{ID: id, SnapshotDir: p.Snapshots()}, disk.Group(Group), address, backup)
 	if err = errors.Join(err, disk.Close()); err != nil {
 		return raft.BackupInfo{}, err
 	}
-	return info, errors.Join(d.SetID(id), owner.Inherit(string(d)))
+	return info, errors.Join(p.SetID(id), owner.Inherit(string(p.Dir)))
 }
 
 // publish moves the staged files into the data directory. The staging directory is durable before the
 // first move and is removed after the last, so a crash in between cannot go unnoticed.
-func publish(staged, dir string) error {
+func publish(staged string, home pinned.Dir) error {
+	dir := home.Path
 	if err := errors.Join(Sync(dir), Sync(filepath.Join(dir, ".."))); err != nil {
 		return err
 	}
 	for _, name := range []string{"log", "snapshots", "id"} {
-		if err := os.Rename(filepath.Join(staged, name), filepath.Join(dir, name)); err != nil {
+		if err := home.Rename(filepath.Join(staged, name), filepath.Join(dir, name)); err != nil {
 			return err
 		}
 	}
 	if err := Sync(dir); err != nil {
 		return err
 	}
-	return errors.Join(os.Remove(staged), Sync(dir))
+	return errors.Join(home.Remove(staged), Sync(dir))
 }

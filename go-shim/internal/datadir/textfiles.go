@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"pontoon.dev/go-shim/internal/atomicfile"
+	"pontoon.dev/go-shim/internal/pinned"
 	"pontoon.dev/go-shim/internal/textfile"
 	"pontoon.dev/go-shim/internal/volume"
 )
@@ -49,34 +50,34 @@ func isDurableMark(line string) bool { return line == durableMark }
 
 // SetID writes the ID file durably, unless it names the server already. It replaces only an ID that NewID has drawn
 // for an earlier start. The remains of an interrupted write cannot be told from a file of the service, so they stay.
-func (d Dir) SetID(id uint64) error { return d.idFile().write(fmt.Sprint(id), isDrawnID) }
+func (p *Pinned) SetID(id uint64) error { return p.idFile().write(p.Home, fmt.Sprint(id), isDrawnID) }
 
 // SetAddress writes the address file durably, unless it has that address already. A file with another address
 // is taken for the service's.
-func (d Dir) SetAddress(address string) error { return d.setAddress(address, false) }
+func (p *Pinned) SetAddress(address string) error { return p.setAddress(address, false) }
 
 // ChangeAddress is SetAddress for a directory that may have had another address at its previous start.
-func (d Dir) ChangeAddress(address string) error { return d.setAddress(address, true) }
+func (p *Pinned) ChangeAddress(address string) error { return p.setAddress(address, true) }
 
-func (d Dir) setAddress(address string, mayChange bool) error {
-	hasStarted := !isMissing(d.IDFile()) // a start writes the ID file last
-	return d.addressFile().write(address, func(old string) bool { return hasStarted && mayChange && isAddress(old) })
+func (p *Pinned) setAddress(address string, mayChange bool) error {
+	hasStarted := !isMissing(p.IDFile()) // a start writes the ID file last
+	return p.addressFile().write(p.Home, address, func(old string) bool { return hasStarted && mayChange && isAddress(old) })
 }
 
 // moveAddress follows a recovery from one member address to another, either of which may include a client address.
-func (d Dir) moveAddress(from, to string) {
+func (p *Pinned) moveAddress(from, to string) {
 	from, _, _ = strings.Cut(from, ",")
 	to, _, _ = strings.Cut(to, ",")
-	old, _ := d.addressFile().read()
+	old, _ := p.addressFile().read()
 	if old == from && isAddress(old) && isAddress(to) {
-		_ = d.ChangeAddress(to) // the log has the address, and the next start writes a file
+		_ = p.ChangeAddress(to) // the log has the address, and the next start writes a file
 	}
 }
 
 // SetDurable records that the server has a raft.DurableFSM, which can do without the snapshot file. It does not
 // replace even an empty file, because that may be a database that the FSM has just opened.
-func (d Dir) SetDurable() error {
-	return d.fsmFile().write(durableMark, func(string) bool { return false })
+func (p *Pinned) SetDurable() error {
+	return p.fsmFile().write(p.Home, durableMark, func(string) bool { return false })
 }
 
 func (f textFile) spare() string { return f.usual + spareSuffix }
@@ -100,15 +101,15 @@ func (f textFile) freePath() string {
 func (f textFile) read() (string, error) { return readLine(f.path()) }
 
 // write stores a line. It takes the spare name if the usual one has a file that isOwn rejects.
-func (f textFile) write(line string, isOwn func(old string) bool) error {
+func (f textFile) write(home pinned.Dir, line string, isOwn func(old string) bool) error {
 	if f.path() == f.usual && mayWrite(f.usual, line, isOwn) {
-		return writeLine(f.usual, line)
+		return writeLine(home, f.usual, line)
 	}
 	isOwnSpare := func(old string) bool { return f.isValid(old) || strings.HasPrefix(line, old) }
 	if !mayWrite(f.spare(), line, isOwnSpare) {
 		return fmt.Errorf("%s and %s are not this server's files, and it needs one of those names: move one away", f.usual, f.spare())
 	}
-	return writeLine(f.spare(), line)
+	return writeLine(home, f.spare(), line)
 }
 
 // mayWrite reports whether writing a line to path destroys nothing but an earlier line of the server.
@@ -151,7 +152,7 @@ func readLine(path string) (string, error) {
 }
 
 // writeLine writes a file unless the disk has its text already. After a failed write, a new file is removed.
-func writeLine(path, text string) error {
+func writeLine(home pinned.Dir, path, text string) error {
 	isNew := isMissing(path)
 	isSynced := reload(path) == nil
 	known, err := readLine(path)
@@ -159,9 +160,9 @@ func writeLine(path, text string) error {
 		return err
 	}
 	if known != text || !isSynced {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		if err := home.Change(func() error { return os.WriteFile(path, []byte(text), 0o600) }); err != nil {
 			if isNew {
-				os.Remove(path)
+				home.Remove(path)
 			}
 			return err
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"sync/atomic"
 
 	"pontoon.dev/go-shim/internal/descriptors"
@@ -39,7 +38,9 @@ func (d *Download) Run(ctx context.Context, open func(offset int64) (io.ReadClos
 	} else if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	os.Remove(d.dir.Join(d.Ref.Name)) // a corrupt copy
+	if own, err := d.dir.location.find(); err == nil {
+		own.Remove(d.dir.Join(d.Ref.Name)) // a corrupt copy
+	}
 	w, err := d.dir.create(ctx, d.Ref.Name+partial, 0)
 	if err != nil {
 		return err
@@ -58,7 +59,7 @@ func (d *Download) Run(ctx context.Context, open func(offset int64) (io.ReadClos
 	d.had = content{}
 	switch {
 	case w.err != nil:
-		os.Remove(w.file.Name())
+		w.home.Remove(w.file.Name())
 		return w.err
 	case err != nil:
 		d.had = w.content

@@ -8,3 +8,5 @@ import "os"
 func lock(*os.File) bool { return true }
 
 func unlock(*os.File) {}
+
+func isDeleted(*os.File) bool { return false }
