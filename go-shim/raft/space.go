@@ -145,10 +145,14 @@ func (r *replica) isReplaying() bool {
 // whole state to discard a few entries, so it waits, unless new entries lack room in the log or on the volume.
 func (r *replica) isLogDueForSnapshot() bool {
 	mayBeEarly := r.space.awaitsSweep && r.state.LogBytes < r.snapshotBytes // a slow check must not fill the log
-	if mayBeEarly || (r.isReplaying() && !r.lacksRoom()) {
+	switch {
+	case mayBeEarly:
 		return false
+	case r.isReplaying():
+		return r.lacksRoom() && r.hasReachedTrigger()
+	default:
+		return r.hasReachedTrigger() || r.snapshots.isReplayTooLong()
 	}
-	return r.hasReachedTrigger()
 }
 
 func (r *replica) lacksRoom() bool { return r.requests.hasRejectedEntries || r.space.plan.IsTight }
