@@ -64,13 +64,26 @@ func (s *server) findOriginal(o *options, old raft.Member) (stillRuns, runsTwice
 		return stillRuns, stillRuns && s.mayRunAt(address.Clients(listed.Address))
 	}
 	at := address.Clients(old.Address)
-	if found, err := s.probe(at, s.access.tls); err != nil || found.is(old.ID, s.node.Identity().Cluster) != nil {
+	found, probeErr := s.probe(at, s.access.tls)
+	if !s.mayBeMember(old.ID, found, probeErr) {
 		return false, false
 	}
-	info, err := callOnce(at, s.access, probeTimeout, "INFO")
-	hasOtherPassword := isRejection(err)
+	info, err := callUnrecognized(at, s.access, probeTimeout, "INFO")
+	if probeErr != nil && isPasswordError(err) {
+		return true, false // the original behind a proxy, or a Redis
+	}
+	hasOtherPassword := probeErr == nil && isRejection(err)
 	stillRuns = hasOtherPassword || strings.Contains(info, fmt.Sprintf("pontoon_id:%d\r", old.ID)) && !strings.Contains(info, runID)
 	return stillRuns, stillRuns
+}
+
+// mayBeMember reports whether the result of probe may come from server id. An unrecognized program may be its proxy.
+func (s *server) mayBeMember(id uint64, found probed, err error) bool {
+	return errors.Is(err, errOtherProgram) || (err == nil && found.is(id, s.node.Identity().Cluster) == nil)
+}
+
+func isPasswordError(err error) bool {
+	return strings.HasPrefix(rejectionIn(err), "NOAUTH") || strings.HasPrefix(rejectionIn(err), "WRONGPASS")
 }
 
 // mayRunAt reports whether a server listens at a client address. One that is starting does not reply yet.

@@ -187,7 +187,7 @@ func (s *server) askToJoin(o *options) error {
 
 // clusterAt returns the cluster ID of the server at a client address, or 0 if it has none.
 func clusterAt(at string, a access, limit time.Duration) (cluster uint64, err error) {
-	info, err := callOnce(at, a, limit, "INFO")
+	info, err := callUnrecognized(at, a, limit, "INFO")
 	_, field, _ := strings.Cut(info, "cluster_id:")
 	fmt.Sscanf(field, "%x", &cluster)
 	return cluster, err
@@ -199,7 +199,9 @@ func (o *options) preferJoin(log raft.Storage, a access) {
 	if len(o.members) != 1 || o.join == "" || o.join == o.clients || !isEmpty(log) {
 		return
 	}
-	if cluster, _ := clusterAt(o.join, a, probeTimeout); cluster != 0 {
+	cluster, err := clusterAt(o.join, a, probeTimeout)
+	logFailedCheck(o.join, err)
+	if cluster != 0 {
 		slog.Warn("pontoon-kv: ignoring -bootstrap, because a cluster already runs at the address of -join", "address", o.join)
 		o.members = nil
 	}

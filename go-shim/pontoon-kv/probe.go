@@ -134,11 +134,11 @@ var processFields = regexp.MustCompile(`(?m)^(process|run)_id:\w+`)
 // checkNotRunning rejects a new address for a member that still runs, as another process, at its present one.
 func (s *server) checkNotRunning(known raft.Member, clients string) error {
 	present := address.Clients(known.Address)
-	if found, err := s.probe(present, s.access.tls); err != nil || found.is(known.ID, s.node.Identity().Cluster) != nil {
+	if found, err := s.probe(present, s.access.tls); !s.mayBeMember(known.ID, found, err) {
 		return nil
 	}
-	old, oldErr := callOnce(present, s.access, probeTimeout, "INFO")
-	next, nextErr := callOnce(clients, s.access, probeTimeout, "INFO")
+	old, oldErr := callUnrecognized(present, s.access, probeTimeout, "INFO")
+	next, nextErr := callUnrecognized(clients, s.access, probeTimeout, "INFO")
 	if oldErr != nil || !strings.Contains(old, fmt.Sprintf("pontoon_id:%d\r", known.ID)) ||
 		nextErr == nil && slices.Equal(processFields.FindAllString(old, -1), processFields.FindAllString(next, -1)) {
 		return nil

@@ -16,6 +16,9 @@ import (
 // identityMax is the size of a reply from a program that is not recognized yet.
 const identityMax = 1 << 10
 
+// proxyAdvice ends the errors of recognize. Some proxies, such as twemproxy, close the connection after PROBE.
+const proxyAdvice = "a proxy there must pass on the command PROBE"
+
 var errOtherProgram = errors.New("another program than pontoon-kv replies")
 
 var (
@@ -47,8 +50,10 @@ func (r *remote) recognize(firstReply, limit time.Duration) error {
 		return err
 	case isRejection(err):
 		isServer, lateErr := r.recognizeWithoutProbe(rejectionIn(err), limit)
-		if isServer || lateErr != nil {
-			return r.explain(lateErr)
+		if isServer {
+			return nil
+		} else if lateErr != nil {
+			err = lateErr
 		}
 	}
 	var evidence string
@@ -58,9 +63,9 @@ func (r *remote) recognize(firstReply, limit time.Duration) error {
 	case errors.Is(err, resp.ErrInvalid):
 		evidence = err.Error()
 	default:
-		return r.explain(err)
+		return fmt.Errorf("%w; %s", r.explain(err), proxyAdvice)
 	}
-	return fmt.Errorf("%w at %s, which must be a server's -clients address (%s)", errOtherProgram, r.at, evidence)
+	return fmt.Errorf("%w at %s, which must be a server's -clients address (%s); %s", errOtherProgram, r.at, evidence, proxyAdvice)
 }
 
 // recognizeWithoutProbe follows a rejection of PROBE, which can come from release 0.1.0 or 0.1.1, or from a proxy. Its

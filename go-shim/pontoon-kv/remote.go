@@ -156,6 +156,30 @@ func callOnce(at string, a access, limit time.Duration, args ...string) (string,
 	return conn.call(limit, args...)
 }
 
+// callUnrecognized is callOnce for a check that looks for a running cluster. It skips recognize, because a proxy that
+// rejects PROBE can hide a cluster, and missing one can lose writes. The command must change nothing. Only a second
+// attempt has the password, and a program that does not speak RESP gets none.
+func callUnrecognized(at string, a access, limit time.Duration, args ...string) (string, error) {
+	attempt := func(withPassword bool) (string, error) {
+		conn, err := openRemote(limit, at, a.tls)
+		if err != nil {
+			return "", err
+		}
+		defer conn.Close()
+		if withPassword {
+			if err := conn.login(limit, a); err != nil {
+				return "", err
+			}
+		}
+		return conn.call(limit, args...)
+	}
+	reply, err := attempt(false)
+	if err == nil || isDialError(err) || errors.Is(err, resp.ErrInvalid) {
+		return reply, err
+	}
+	return attempt(a.password != "") // also without a password, because a server that is starting replies late
+}
+
 // isRejection reports whether an error is the reply of a server.
 func isRejection(err error) bool { return errors.As(err, new(resp.Error)) }
 
