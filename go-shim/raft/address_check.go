@@ -77,7 +77,7 @@ func (n *Node) checkAddress(ctx context.Context, m Member) error {
 		result, err := n.tryAddress(ctx, m, limit)
 		switch {
 		case err != nil:
-			return fmt.Errorf("%w: server %d at %q: %v", err, m.ID, m.Address, cause)
+			return unconfirmedAddress(err, m, cause)
 		case errors.Is(result.err, core.ErrUnknownPeer):
 			return n.rejectAddress(m, risk, result.err)
 		case result.err == nil && (result.probed == core.ProbedKnown || !risk.isInUse):
@@ -95,9 +95,15 @@ func (n *Node) checkAddress(ctx context.Context, m Member) error {
 			return n.rejectAddress(m, risk, cause)
 		}
 		if err := pause(ctx, rest); err != nil {
-			return fmt.Errorf("%w: server %d at %q: %v", err, m.ID, m.Address, cause)
+			return unconfirmedAddress(err, m, cause)
 		}
 	}
+}
+
+// unconfirmedAddress is the error of a check that err has ended. A server with another ID closes the connection, so
+// it looks like one that is down.
+func unconfirmedAddress(err error, m Member, cause error) error {
+	return fmt.Errorf("%w: server %d at %q: %v: check that it runs there, and has that ID", err, m.ID, m.Address, cause)
 }
 
 // trialLimit is how long a running member may get no requests. A heartbeat interval of silence can

@@ -143,7 +143,11 @@ func (r *replica) updateLeader() {
 	case r.state.Role == core.Leader:
 		r.logLater(slog.LevelInfo, "raft: became leader", "term", leader.term)
 	case r.state.HasLeader:
-		r.logLater(slog.LevelInfo, "raft: following a new leader", "term", leader.term, "leader", leader.id)
+		attributes := []any{"term", leader.term, "leader", leader.id}
+		if address := r.addresses.Current(leader.id); address != "" { // a server that is joining may not know it yet
+			attributes = append(attributes, "address", address)
+		}
+		r.logLater(slog.LevelInfo, "raft: following a new leader", attributes...)
 	default:
 		r.logLater(slog.LevelInfo, "raft: no leader is known", "term", r.state.Term)
 	}

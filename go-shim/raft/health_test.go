@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -89,6 +90,8 @@ func TestHealthReportsAStalledFSM(t *testing.T) {
 			time.Sleep(step.wait)
 			if err := leader.Health(); !errors.Is(err, step.want) {
 				t.Errorf("after another %v: %v, want %v", step.wait, err, step.want)
+			} else if err != nil && !strings.Contains(err.Error(), "wait, and restart the server only if") {
+				t.Errorf("a command that will finish gets the advice %q", err)
 			}
 		}
 	})
