@@ -102,3 +102,20 @@ func TestCheckRejectsCorruptFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckNamesTheIDFileThatTheNextStartWrites(t *testing.T) {
+	t.Parallel()
+	c, p := runningAlone(t, "")
+	for _, content := range [][]byte{nil, {}} { // missing, and then empty
+		p.kill()
+		editFile(t, filepath.Join(p.folder, "id"), func([]byte) []byte { return content })
+		output, err := runCheck(p.folder)
+		c.must(err)
+		_, named, _ := strings.Cut(output, "the next start writes ")
+		c.start(p)
+		c.awaitWrite(p, "")
+		if id, err := os.ReadFile(strings.TrimSuffix(named, ".\n")); string(id) != "1" {
+			t.Errorf("the file has %q (%v), and check has printed:\n%s", id, err, output)
+		}
+	}
+}

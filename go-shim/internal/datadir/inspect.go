@@ -43,7 +43,8 @@ func (d Dir) Verify() (report string, err error) {
 	if err != nil {
 		return "", err
 	} else if id, _ := d.ID(); id == 0 {
-		return report + summary(info) + d.IDFile() + " is missing or empty. It holds no data: the next start writes it.\n", nil
+		note := fmt.Sprintf("%s is missing or empty. It holds no data: the next start writes %s.\n", d.IDFile(), d.idFile().freePath())
+		return report + summary(info) + note, nil
 	}
 	return report + summary(info), nil
 }
