@@ -3,11 +3,13 @@ package main
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -15,8 +17,18 @@ import (
 	"time"
 )
 
-// TestRealClients runs client libraries with their default settings. Each sends a pipeline and a
-// transaction, prints "ready", and waits for a line. The leader is then killed, and the client repeats
+// nodeRedisSettings returns the guide's setting for node-redis, as JSON.
+func nodeRedisSettings(t *testing.T) string {
+	guide, err := os.ReadFile("../../docs/pontoon-kv.md")
+	row := regexp.MustCompile(`\| node-redis .*\{(\w+): (\d+)\}`).FindSubmatch(guide)
+	if err != nil || row == nil {
+		t.Fatalf("the guide has no setting for node-redis: %v", err)
+	}
+	return fmt.Sprintf("{%q: %s}", row[1], row[2])
+}
+
+// TestRealClients runs client libraries with their default settings, and node-redis also with the guide's. Each sends a
+// pipeline and a transaction, prints "ready", and waits for a line. The leader is then killed, and the client repeats
 // its work until it succeeds. Clients begin at a load balancer that follows the leader; in cluster mode
 // they then connect to the servers. .ci/test-redis installs them in PONTOON_CLIENTS.
 func TestRealClients(t *testing.T) {
@@ -29,6 +41,7 @@ func TestRealClients(t *testing.T) {
 		{"env", "PYTHONPATH=" + filepath.Join(dir, "py"), "python3", "-B", "testdata/clients/client.py"},
 		{"node", filepath.Join(dir, "client.mjs"), "ioredis"},
 		{"node", filepath.Join(dir, "client.mjs"), "node-redis"},
+		{"env", "SETTINGS=" + nodeRedisSettings(t), "node", filepath.Join(dir, "client.mjs"), "node-redis-tuned"},
 		{filepath.Join(dir, "go-redis")},
 	}
 	for _, password := range []string{"", "secret"} {

@@ -1,4 +1,5 @@
-// usage: client.mjs ioredis|node-redis plain|cluster HOST PORT PASSWORD. clients_test.go describes the dialogue.
+// usage: client.mjs ioredis|node-redis|node-redis-tuned plain|cluster HOST PORT PASSWORD. clients_test.go describes the
+// dialogue. node-redis-tuned takes the settings for a cluster from the variable SETTINGS, as JSON.
 import assert from "node:assert";
 import { once } from "node:events";
 import { setTimeout } from "node:timers/promises";
@@ -18,7 +19,12 @@ if (library === "ioredis") {
 } else {
   const { createClient, createCluster } = await import("redis");
   const url = `redis://${host}:${port}`;
-  client = mode === "cluster" ? createCluster({ rootNodes: [{ url }], defaults: { password } }) : createClient({ url, password });
+  const settings = library === "node-redis-tuned" ? JSON.parse(process.env.SETTINGS) : {};
+  for (const name in settings) { // the library would ignore a name that it does not know
+    assert.throws(() => createCluster({ rootNodes: [{ url }], [name]: -1 }), TypeError, `${name} is not a setting`);
+  }
+  const options = { rootNodes: [{ url }], defaults: { password }, ...settings };
+  client = mode === "cluster" ? createCluster(options) : createClient({ url, password });
   await client.on("error", (error) => console.error(error.message)).connect();
   const queue = (key) => client.multi().set(key, "1").incr(key).get(key);
   batches = [(key) => queue(key).execAsPipeline(), (key) => queue(key).exec()];
