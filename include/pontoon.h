@@ -1486,9 +1486,9 @@ PontoonStatus pontoon_store_load(PontoonStore store,
 // Errors that leave it unknown what is durable: STORAGE, PANIC. Every later call fails too. Free
 // all nodes that use the store, close it, and open it again.
 //
-// The exception is STORAGE for lack of file descriptors (EMFILE or ENFILE). Nothing was saved, and
-// you may repeat the call. To tell the two apart, call with a `saves_len` of 0: that succeeds unless
-// a write has failed.
+// The exception is STORAGE for lack of file descriptors (EMFILE or ENFILE), or while the store's files
+// are missing or replaced. Nothing was saved, and you may repeat the call. To tell these from a failed
+// write, call with a `saves_len` of 0: that succeeds unless a write has failed.
 PONTOON_MUST_USE
 PontoonStatus pontoon_store_save(PontoonStore store,
                                  const struct PontoonSave *saves,

@@ -26,7 +26,7 @@ const DIRECTORY_MODE: u32 = 0o700;
 #[derive(Debug)]
 pub struct Directory {
     path: PathBuf,
-    /// Only `follow_files` replaces it.
+    /// Only `files` replaces it, through `follow_files`. The store lists the directory before it changes it.
     held: Mutex<fs::File>,
     /// `None` only for a read-only directory without a lock file.
     lock: Option<fs::File>,
@@ -143,7 +143,7 @@ impl Directory {
     /// Takes the directory at the path if the store's own files were moved into it, which its lock file shows.
     /// Otherwise new segments would be created apart from the old ones.
     fn follow_files(&self) -> io::Result<()> {
-        if self.is_own_lock(stat(self.path.join(LOCK_NAME))) && self.check_path().is_err() {
+        if !self.is_own_lock(self.stat(LOCK_NAME)) && self.is_own_lock(stat(self.path.join(LOCK_NAME))) {
             let found = open_directory(&self.path)?;
             if self.is_own_lock(statat(&found, LOCK_NAME, AtFlags::empty())) {
                 *self.held() = found;
@@ -157,19 +157,13 @@ impl Directory {
         let lost = |cause: &str| Err(io::Error::new(io::ErrorKind::NotFound, cause));
         match stat(&self.path) {
             Ok(found) if is_same(&found, &self.held()) => Ok(()),
-            Ok(_) => lost("it was replaced by a copy or by another directory"),
-            Err(error @ (Errno::ACCESS | Errno::NOTDIR | Errno::LOOP)) => lost(&error.to_string()),
+            Ok(_) => lost("it was mounted over, or replaced by a copy or by another directory"),
+            Err(error @ (Errno::NOTDIR | Errno::LOOP)) => lost(&error.to_string()),
             Err(error) => Err(error.into()),
         }
     }
 
-    /// Whether the directory has a manifest without this store's lock file, as after a restore into it.
-    fn has_another_store(&self) -> bool {
-        self.stat(manifest::NAME).is_ok() && !self.is_own_lock(self.stat(LOCK_NAME))
-    }
-
     fn open_with(&self, name: &str, flags: OFlags) -> io::Result<fs::File> {
-        self.follow_files()?;
         let open = || openat(&*self.held(), name, flags | OFlags::CLOEXEC, FILE_MODE);
         Ok(rustix::io::retry_on_intr(open)?.into())
     }
@@ -282,9 +276,6 @@ impl Folder for Directory {
     }
 
     fn is_replaced(&self, name: &str, file: &fs::File) -> bool {
-        match self.stat(name) {
-            Ok(found) => !is_same(&found, file),
-            Err(error) => error == Errno::NOENT && self.has_another_store(),
-        }
+        self.stat(name).is_ok_and(|found| !is_same(&found, file))
     }
 }

@@ -51,6 +51,8 @@ pub enum Error {
 
 /// What [`Error::Io`] was doing if, and only if, it reports a lack of file descriptors.
 const GETTING_DESCRIPTOR: &str = "get a file descriptor for";
+/// What [`Error::Io`] was doing if, and only if, it reports that the store's files are not in their place.
+const USING: &str = "use";
 /// `ENFILE` and `EMFILE`, which have these numbers on every Unix.
 const DESCRIPTOR_ERRORS: [i32; 2] = [23, 24];
 
@@ -63,9 +65,22 @@ impl Error {
         }
     }
 
-    /// Whether an operation could not begin, for lack of file descriptors.
-    pub(crate) fn lacks_descriptor(&self) -> bool {
-        matches!(self, Error::Io { doing, .. } if *doing == GETTING_DESCRIPTOR)
+    /// The error for a file or a directory that is missing, or was replaced.
+    pub(crate) fn displaced(file: String, cause: impl fmt::Display) -> Error {
+        Error::Io {
+            doing: USING,
+            file,
+            error: cause.to_string(),
+        }
+    }
+
+    pub(crate) fn is_displacement(&self) -> bool {
+        matches!(self, Error::Io { doing, .. } if *doing == USING)
+    }
+
+    /// Whether an operation has not begun, for lack of file descriptors or of the store's own files.
+    pub(crate) fn can_be_repeated(&self) -> bool {
+        self.is_displacement() || matches!(self, Error::Io { doing, .. } if *doing == GETTING_DESCRIPTOR)
     }
 
     pub(crate) fn io(doing: &'static str, file: String) -> impl FnOnce(io::Error) -> Error {

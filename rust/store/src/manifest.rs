@@ -1,5 +1,7 @@
 //! The file that names the segments of the log.
 
+use std::io::{self, ErrorKind};
+
 use crate::error::Error;
 use crate::files::{File, Folder};
 use crate::format::Format;
@@ -143,6 +145,18 @@ impl Manifest {
         }
     }
 
+    /// Reads the manifest, unless it is missing or unreadable. The next one that is written repairs both.
+    pub(crate) fn peek(folder: &impl Folder) -> Result<Option<Manifest>, Error> {
+        match folder.open(NAME) {
+            Ok(file) => {
+                let bytes = read_all(&file).unwrap_or(None);
+                Ok(bytes.and_then(|bytes| Manifest::decode(&bytes).ok()?))
+            }
+            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::PermissionDenied) => Ok(None),
+            Err(error) => Err(Error::opening("open", path(folder, NAME))(error)),
+        }
+    }
+
     /// Replaces the manifest. Everything that it names is durable already.
     pub(crate) fn write(&self, folder: &impl Folder) -> Result<(), Error> {
         let path = path(folder, NEW_NAME);
@@ -161,12 +175,16 @@ impl Manifest {
 fn content(folder: &impl Folder, name: &str) -> Result<Option<Vec<u8>>, Error> {
     let path = path(folder, name);
     let file = folder.open(name).map_err(Error::io("open", path.clone()))?;
-    let bytes = file.bytes().map_err(Error::io("read", path.clone()))?;
+    read_all(&file).map_err(Error::io("read", path))
+}
+
+fn read_all(file: &impl File) -> io::Result<Option<Vec<u8>>> {
+    let bytes = file.bytes()?;
     if bytes > BYTES_MAX {
         return Ok(None);
     }
     let mut buffer = vec![0; bytes as usize];
-    file.read_at(0, &mut buffer).map_err(Error::io("read", path))?;
+    file.read_at(0, &mut buffer)?;
     Ok(Some(buffer))
 }
 

@@ -156,8 +156,8 @@ fn each_failed_open_leaves_the_store_usable_and_durable() {
 
 #[test]
 fn any_other_failure_of_an_open_or_a_directory_sync_is_final() {
-    // The first save creates a segment and a manifest, and syncs the directory after each.
-    for first in 0..4 {
+    // The first save checks the files, creates a segment and a manifest, and syncs the directory after each.
+    for first in 0..7 {
         let (mut store, mut batch) = (Scarce::new(first..first + 1, EIO).store(), Batch::default());
         batch.persist(1, &entries(1, 1, vec![entry(1, vec![1])]), 0);
         let error = store.save(&mut batch).expect_err("the disk fails");

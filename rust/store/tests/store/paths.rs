@@ -57,12 +57,12 @@ fn another_directory_at_the_path_is_reported_and_not_changed() {
             true => symlink(&other, &path).unwrap(),
             false => fs::rename(&other, &path).unwrap(),
         }
-        append(&mut store, 4).unwrap();
-        let error = store.check_files().unwrap_err();
-        assert!(error.to_string().contains("another directory"), "{error}");
+        for error in [append(&mut store, 1).unwrap_err(), store.check_files().unwrap_err()] {
+            assert!(error.to_string().contains("another directory"), "{error}");
+        }
         store.close().unwrap();
         assert!(content(&path) == before, "the other store has changed");
-        assert_eq!([stored_entries(&path), stored_entries(&aside)], [3, 5]);
+        assert_eq!([stored_entries(&path), stored_entries(&aside)], [3, 1]);
     }
 }
 
@@ -91,7 +91,8 @@ fn another_stores_files_in_the_directory_are_not_changed() {
             let mut store = filled(&path, 2);
             move_files(&path, &aside);
             move_files(&other, &path);
-            let error = append(&mut store, saves).and_then(|()| store.close()).unwrap_err();
+            assert_eq!(append(&mut store, saves).is_ok(), saves == 0);
+            let error = store.close().unwrap_err();
             assert!(error.to_string().contains("replaced"), "{error}");
             assert!(content(&path) == before, "{count} entries, {saves} saves");
         }
@@ -113,6 +114,52 @@ fn the_store_follows_its_files_into_a_new_directory_at_its_path() {
         store.close().unwrap();
         assert_eq!((stored_entries(&path), content(&aside).len()), (4, 0));
     }
+}
+
+#[test]
+fn files_that_are_overwritten_by_another_stores_are_reported_and_not_changed() {
+    let root = tempfile::tempdir().unwrap();
+    let [path, other] = ["log", "other"].map(|name| root.path().join(name));
+    filled(&other, 2).close().unwrap();
+    let store = filled(&path, 2);
+    for (name, bytes) in content(&other) {
+        fs::write(path.join(name), bytes).unwrap();
+    }
+    store.check_files().unwrap_err();
+    store.close().unwrap_err();
+    assert!(content(&path) == content(&other));
+}
+
+#[test]
+fn a_copy_of_hard_links_is_another_directory() {
+    let root = tempfile::tempdir().unwrap();
+    let [path, aside] = ["log", "aside"].map(|name| root.path().join(name));
+    let store = filled(&path, 2);
+    fs::rename(&path, &aside).unwrap();
+    fs::create_dir(&path).unwrap();
+    for name in content(&aside).keys() {
+        fs::hard_link(aside.join(name), path.join(name)).unwrap();
+    }
+    let before = content(&path);
+    store.close().unwrap();
+    assert!(content(&path) == before);
+}
+
+#[test]
+fn a_new_segment_waits_until_the_files_are_back() {
+    let root = tempfile::tempdir().unwrap();
+    let [path, aside] = ["log", "aside"].map(|name| root.path().join(name));
+    let mut store = filled(&path, 2);
+    move_files(&path, &aside);
+    append(&mut store, 1).unwrap_err();
+    assert!(content(&path).is_empty());
+    fs::remove_dir(&path).unwrap();
+    append(&mut store, 1).unwrap_err();
+    store.save(&mut Batch::default()).expect("no write has failed");
+    move_files(&aside, &path);
+    append(&mut store, 2).unwrap();
+    drop(store);
+    assert_eq!(stored_entries(&path), 4);
 }
 
 #[test]

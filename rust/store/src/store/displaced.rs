@@ -1,0 +1,60 @@
+//! Noticing that the store's files were deleted, moved or replaced, so that no other files are changed in their place.
+
+use std::io::ErrorKind;
+use std::sync::atomic::Ordering::Relaxed;
+
+use super::{Segment, Store};
+use crate::error::Error;
+use crate::files::Folder;
+use crate::manifest::{self, Manifest, path};
+
+impl<F: Folder> Store<F> {
+    /// Checks that the directory still has the files from which the store would be opened again. The
+    /// store keeps them open, so its writes succeed even after they were deleted, until it needs a new segment.
+    ///
+    /// # Errors
+    /// [`Error::Io`] if the store's path no longer leads to its directory, if one of those files does not
+    /// exist, or if a copy has replaced one. The store stays usable. If the directory cannot be listed,
+    /// the check fails only if the previous one did.
+    pub fn check_files(&self) -> Result<(), Error> {
+        match self.find_files() {
+            // A lack of file descriptors, for instance, says nothing about the files.
+            Err(error) if !error.is_displacement() && !self.has_lost_files.load(Relaxed) => Ok(()),
+            found => {
+                self.has_lost_files.store(found.is_err(), Relaxed);
+                found
+            }
+        }
+    }
+
+    /// Succeeds only if the files are known to be in their place.
+    pub(super) fn find_files(&self) -> Result<(), Error> {
+        let names = self.folder.files().map_err(|error| match error.kind() {
+            ErrorKind::NotFound => Error::displaced(self.folder.name(), error),
+            _ => Error::opening("list", self.folder.name())(error),
+        })?;
+        let segments = self.segments.iter().map(|segment| segment.at.file_name());
+        let mut needed = [manifest::NAME.to_string()].into_iter().chain(segments);
+        match needed.find(|name| !names.contains(name)) {
+            Some(name) => Err(Error::displaced(path(&self.folder, &name), "it is missing")),
+            None => self.check_not_replaced(),
+        }
+    }
+
+    /// Fails if other files were put into the store's directory in place of its own, as by a restore.
+    pub(super) fn check_not_replaced(&self) -> Result<(), Error> {
+        let replaced = |name: &str| Err(Error::displaced(path(&self.folder, name), "it was replaced by a copy"));
+        let own = || self.segments.iter().chain(&self.free);
+        for Segment { at, file } in own() {
+            if file.with(|file| self.folder.is_replaced(&at.file_name(), file)) {
+                return replaced(&at.file_name());
+            }
+        }
+        let is_own_file = |number: u64| own().any(|segment| segment.at.file == number);
+        let is_own = |found: &Manifest| found.id == self.id && found.segments.iter().all(|at| is_own_file(at.file));
+        match Manifest::peek(&self.folder)? {
+            Some(found) if !is_own(&found) => replaced(manifest::NAME),
+            _ => Ok(()),
+        }
+    }
+}
