@@ -39,7 +39,9 @@ func (s *Server) Health() error {
 		return finding
 	case !isMember || s.awaitsVote(own) || own.Address == s.config.Address && s.config.ClientAddress != "":
 		waiting := fmt.Errorf("%w: %w", raft.ErrNotAdmitted, cmp.Or(finding, errJoining))
-		if s.State().Term == 0 { // the node knows no more than that
+		if errors.Is(health, raft.ErrStorage) { // as after a late mount, which makes the advice to run init wrong
+			return fmt.Errorf("%w: %w", raft.ErrNotAdmitted, health)
+		} else if s.State().Term == 0 { // the node knows no more than that
 			return withListenerError(waiting, &s.network)
 		}
 		return errors.Join(waiting, health)

@@ -4,13 +4,17 @@ package cluster_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -96,11 +100,15 @@ var replacements = map[string]func(path, other string) error{
 	},
 }
 
+// isStillOwn has the replacements after which the path of the snapshots still leads to the server's own directory. Beside its
+// own log, it takes an empty directory unless that is really a mount, and takes the files in its own directory for its own.
+var isStillOwn = map[string]bool{"mounted over by an empty volume": true, "emptied and filled again": true}
+
 func TestServerChangesNoOtherDirectory(t *testing.T) {
 	for name, replace := range replacements {
 		for _, part := range []string{".", "log", "snapshots"} {
-			if name == "emptied and filled again" && part == "snapshots" {
-				continue // beside its own log, a server takes the snapshots in its own directory for its own
+			if part == "snapshots" && isStillOwn[name] {
+				continue
 			}
 			for _, wait := range []time.Duration{0, 5 * time.Second} {
 				for _, isBusy := range []bool{false, true} {
@@ -159,6 +167,8 @@ func TestServerRestartsOnAVolumeThatWasMountedLate(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		_, err := s.servers["a"].Backup(s.ctx(), new(bytes.Buffer))
 		s.is(err, raft.ErrStorage, "no state")
+		s.is(s.servers["a"].Health(), raft.ErrStorage, "late mount")
+		s.is(s.servers["a"].Init(s.ctx()), raft.ErrStorage, "late mount")
 		for _, host := range hosts("abc") {
 			s.must(s.servers[host].Close())
 		}
@@ -195,6 +205,13 @@ func TestSnapshotsContinueAfterTheirDirectoryWasDeletedOrMoved(t *testing.T) {
 		"moved and linked": func(s *site, path string) {
 			s.must(errors.Join(os.Rename(path, path+".new"), os.Symlink(path+".new", path)))
 		},
+		"moved and made again": func(s *site, path string) { s.must(errors.Join(os.Rename(path, path+".old"), os.Mkdir(path, 0o700))) },
+		"its files moved into a new one": func(s *site, path string) {
+			s.must(errors.Join(os.Rename(path, path+".old"), moveEntries(path+".old", path)))
+		},
+		"only the log's files moved into a new data directory": func(s *site, _ string) {
+			s.must(errors.Join(os.Rename(s.dir("a"), s.dir("old")), moveEntries(s.dir("old/log"), s.dir("a/log"))))
+		},
 		"moved back after a snapshot": func(s *site, path string) {
 			s.must(os.Rename(path, path+".old"))
 			s.write("a")
@@ -227,6 +244,94 @@ func TestBackupLeavesThePathOfAMovedDirectoryFree(t *testing.T) {
 		s.expectTree(s.root, before, "the backup")
 		s.must(os.Rename(s.dir("moved"), s.dir("a")))
 		s.settle("a")
+	})
+}
+
+func TestSnapshotsThatAreRestoredInPlaceStay(t *testing.T) {
+	run(t, "", func(s *site) {
+		s.createAlone("b")
+		s.crash("b")
+		restored := s.written
+		s.createAlone("a")
+		s.write("a")
+		for _, part := range []string{"/log", "/snapshots"} {
+			s.must(replacements["emptied and filled again"](s.dir("a"+part), s.dir("b"+part)))
+		}
+		s.expectBackup("a") // before the server has noticed anything
+		time.Sleep(5 * time.Second)
+		s.crash("a")
+		for _, part := range []string{"/log", "/snapshots"} {
+			s.must(moveEntries(s.dir("a"+part), s.dir("b"+part)))
+		}
+		s.peers, s.written = "b", restored
+		s.start("b")
+		s.settle("b")
+	})
+}
+
+func TestServerWhoseLogVanishesBeforeANewSegmentGivesABackup(t *testing.T) {
+	for _, returns := range []bool{false, true} {
+		run(t, "", func(s *site) {
+			s.createAlone("a")
+			server := s.servers["a"]
+			s.must(os.Rename(s.dir("a"), s.dir("moved")))
+			for range 17 { // more than a segment
+				_, _, err := server.Start(bytes.Repeat([]byte("x"), 1<<20))
+				s.must(err)
+			}
+			time.Sleep(10 * time.Second)
+			s.is(server.Health(), raft.ErrStorage, "vanished")
+			s.expectBackup("a")
+			if returns {
+				s.must(os.Rename(s.dir("moved"), s.dir("a")))
+				time.Sleep(10 * time.Second)
+				s.write("a")
+			}
+		})
+	}
+}
+
+// countedList counts its snapshots, each of which takes a second.
+type countedList struct {
+	list
+	saves atomic.Int32
+}
+
+func (c *countedList) Save() (func(io.Writer) error, error) {
+	c.saves.Add(1)
+	write, err := c.list.Save()
+	return func(w io.Writer) error { time.Sleep(time.Second); return write(w) }, err
+}
+
+func TestBackupsFromMemoryShareOneFileAndCloseIt(t *testing.T) {
+	run(t, "a", func(s *site) {
+		fsm := &countedList{}
+		s.fsm = fsm
+		s.start("a")
+		server := s.servers["a"]
+		s.must(server.Init(s.ctx()))
+		s.write("a")
+		s.wipe("a")
+		time.Sleep(5 * time.Second)
+		results := make(chan error)
+		for range 4 {
+			go func() { _, err := server.Backup(s.Context(), io.Discard); results <- err }()
+		}
+		s.must(errors.Join(<-results, <-results, <-results, <-results))
+		if saves := fsm.saves.Load(); saves != 1 {
+			s.Errorf("four backups have saved the state %d times", saves)
+		}
+		brief, cancel := context.WithTimeout(s.Context(), time.Second/2)
+		defer cancel()
+		_, err := server.Backup(brief, io.Discard)
+		s.is(err, context.DeadlineExceeded, "")
+		time.Sleep(time.Second)
+		open, _ := os.ReadDir("/proc/self/fd") // only Linux has it
+		for _, descriptor := range open {
+			if name, _ := os.Readlink("/proc/self/fd/" + descriptor.Name()); strings.HasPrefix(name, s.root+"/.backup-") {
+				s.Errorf("%s is still open", name)
+			}
+		}
 	})
 }
 

@@ -19,11 +19,8 @@ func (c *Config) files(fsm FSM, transport Transport, storage *describedStorage, 
 	if _, ok := transport.(Fetcher); !ok {
 		return nil, fmt.Errorf("%w: SnapshotDir is set, and the Transport does not implement Fetcher", ErrConfig)
 	}
-	settings, logDir := c.settings(), ""
-	if storage.Log != nil {
-		logDir = storage.Log.Dir()
-	}
-	dir, err := snapdir.Open(c.SnapshotDir, logDir, settings.logReserveMax())
+	settings := c.settings()
+	dir, err := snapdir.Open(c.SnapshotDir, storage.hasOwnLog, settings.logReserveMax())
 	if err == snapdir.ErrLocked {
 		return nil, fmt.Errorf("%w: SnapshotDir: another node uses %s: give each node its own directory, even within one process", ErrConfig, c.SnapshotDir)
 	} else if err != nil {

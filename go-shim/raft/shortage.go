@@ -20,7 +20,9 @@ func (n *Node) makeWaiters() {
 
 // stalledSave returns the fault of a Save that waits for a descriptor or takes too long, or nil.
 func (r *replica) stalledSave() error {
-	if cause := r.writer.descriptors.Shortage(); cause != nil {
+	if cause := r.writer.descriptors.Shortage(); cause != nil && r.disk.lost != nil {
+		return nil // a new segment waits for the log's files, whose loss is reported
+	} else if cause != nil {
 		return fmt.Errorf("%w: %w: %s", ErrDiskHangs, cause, shortageAdvice)
 	}
 	if saving := r.savingFor(); saving > r.electionTimeout {

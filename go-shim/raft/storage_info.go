@@ -3,6 +3,7 @@ package raft
 import (
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/storageinfo"
@@ -12,10 +13,11 @@ import (
 type describedStorage struct {
 	Storage
 	storageinfo.Info
+	hasLostFiles atomic.Bool // the latest call of CheckFiles failed
 }
 
 func describeStorage(storage Storage) *describedStorage {
-	return &describedStorage{storage, storageinfo.Of(storage)}
+	return &describedStorage{Storage: storage, Info: storageinfo.Of(storage)}
 }
 
 // loadOutline returns the content of the storage. If the log stays on disk, each run of committed commands

@@ -23,6 +23,9 @@ type upkeep struct {
 	protectedUntil time.Time
 }
 
+// CheckFilesNow implements storageinfo.Log.
+func (l groupLog) CheckFilesNow() error { return l.disk.store.CheckFiles() }
+
 // Shrink implements storageinfo.Log.
 func (l groupLog) Shrink() (freed uint64, err error) {
 	u := &l.disk.upkeep

@@ -97,7 +97,7 @@ func (w *writer) readExisting(size int64) error {
 
 // copy appends the rest of the file. It starts only if that fits.
 func (d *Download) copy(w *writer, open func(offset int64) (io.ReadCloser, error)) error {
-	if w.err = d.dir.makeRoom(d.Ref.Size-w.size, d.Ref.Size); w.err != nil {
+	if w.err = w.makeRoom(d.Ref.Size-w.size, d.Ref.Size); w.err != nil {
 		return w.err
 	}
 	source, err := open(int64(w.size))

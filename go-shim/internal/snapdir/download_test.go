@@ -27,7 +27,7 @@ func TestResumedDownloadIsDurableAfterAFailedSync(t *testing.T) {
 		"an earlier process": func(_ *Download, disk *simdisk.Disk, file *os.File) { disk.Write(file, state[:200]) },
 		"an earlier attempt": func(d *Download, _ *simdisk.Disk, _ *os.File) { d.Run(t.Context(), upTo(200)) },
 	} {
-		dir, err := Open(t.TempDir(), "", 0)
+		dir, err := Open(t.TempDir(), func() bool { return true }, 0)
 		if err != nil {
 			t.Fatal(err)
 		}

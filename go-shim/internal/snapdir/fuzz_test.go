@@ -21,7 +21,7 @@ func FuzzDownload(f *testing.F) {
 		if ref == nil {
 			return
 		}
-		dir, err := Open(t.TempDir(), "", 0)
+		dir, err := Open(t.TempDir(), func() bool { return true }, 0)
 		if err != nil {
 			t.Fatal(err)
 		}

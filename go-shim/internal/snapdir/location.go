@@ -2,8 +2,11 @@ package snapdir
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 
 	"pontoon.dev/go-shim/internal/pinned"
@@ -12,12 +15,12 @@ import (
 // location decides whether the directory at a path is the node's own. That is the one that it opened, or one that
 // it has taken since because the path was vacant.
 type location struct {
-	path   string
-	parent pinned.Dir
-	log    *pinned.Dir // nil if the node's storage has no known directory
+	path      string
+	hasOwnLog func() bool
 
 	mu    sync.Mutex
-	taken []lockedDir // an earlier one may be moved back
+	taken []lockedDir   // an earlier one may be moved back
+	files []os.FileInfo // in the node's directory, when it was taken or a snapshot was completed
 }
 
 type lockedDir struct {
@@ -40,7 +43,28 @@ func (l *location) take() error {
 		return err
 	}
 	l.taken = append(l.taken, lockedDir{dir, file})
+	l.files, _ = listComplete(l.path) // without the list, moved files are not recognized
 	return nil
+}
+
+func (l *location) noteFiles() {
+	files, err := listComplete(l.path)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, other := l.findLocked(); err == nil && other == nil {
+		l.files = files
+	}
+}
+
+// listComplete describes the entries of a directory, except for incomplete snapshots.
+func listComplete(path string) (files []os.FileInfo, err error) {
+	entries, err := os.ReadDir(path)
+	for _, entry := range entries {
+		if info, err := entry.Info(); err == nil && !(IsOwn(entry) && strings.HasSuffix(entry.Name(), partial)) {
+			files = append(files, info)
+		}
+	}
+	return files, err
 }
 
 func (l *location) close() {
@@ -72,8 +96,10 @@ func (l *location) findLocked() (_ pinned.Dir, err error) {
 func (l *location) findOrCreate() (pinned.Dir, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if dir, err := l.findLocked(); err == nil || !l.isVacant() {
-		return dir, err
+	if dir, err := l.findLocked(); err == nil {
+		return dir, nil
+	} else if !l.isVacant() {
+		return dir, fmt.Errorf("%w: unmount or move aside any other directory there, or put the server's own back", err)
 	}
 	isNew := os.Mkdir(l.path, 0o700) == nil // otherwise it exists, or take fails
 	err := syncParent(l.path)
@@ -89,24 +115,34 @@ func (l *location) findOrCreate() (pinned.Dir, error) {
 	return l.findLocked()
 }
 
-// isVacant reports whether the node may use the path although its directory is no longer there.
+// isVacant reports whether the node may use the path although its directory is no longer there. The path must be
+// missing, or hold only files that were moved there from that directory.
 func (l *location) isVacant() bool {
-	entries, err := os.ReadDir(l.path)
-	_, missing := os.Stat(l.path) // which needs no descriptor
-	isMissing := errors.Is(missing, os.ErrNotExist)
-	switch {
-	case isMissing && l.parent.Check() == nil:
-		return true
-	case !isDeleted(l.taken[len(l.taken)-1].file):
-		return false // it is hidden by a mount, or was moved, so this is another directory
-	case l.log != nil && l.log.Check() != nil:
-		return false // the whole data directory was replaced
-	case isMissing:
-		_, err := os.Stat(filepath.Dir(l.path))
-		return err == nil
-	default:
-		return err == nil && len(entries) == 0
+	if l.isMountedOver() || !l.hasOwnLog() {
+		return false
 	}
+	if _, err := os.Lstat(l.path); errors.Is(err, os.ErrNotExist) {
+		_, err = os.Stat(filepath.Dir(l.path))
+		return err == nil
+	}
+	files, err := listComplete(l.path)
+	return err == nil && !slices.ContainsFunc(files, l.isForeign)
+}
+
+func (l *location) isForeign(file os.FileInfo) bool {
+	return !slices.ContainsFunc(l.files, func(own os.FileInfo) bool { return own.Name() == file.Name() && os.SameFile(own, file) })
+}
+
+// isMountedOver reports whether the latest directory still has a name, but that name leads elsewhere. Only Linux shows this.
+func (l *location) isMountedOver() bool {
+	latest := l.taken[len(l.taken)-1].file
+	name, err := os.Readlink(fmt.Sprintf("/proc/self/fd/%d", latest.Fd()))
+	if err != nil || strings.HasSuffix(name, " (deleted)") {
+		return false
+	}
+	open, _ := latest.Stat() // after an error, they do not count as the same
+	named, _ := os.Stat(name)
+	return !os.SameFile(open, named)
 }
 
 // IsDisplaced reports whether the path leads to no directory in which the node may write a snapshot.

@@ -8,5 +8,3 @@ import "os"
 func lock(*os.File) bool { return true }
 
 func unlock(*os.File) {}
-
-func isDeleted(*os.File) bool { return false }

@@ -15,9 +15,3 @@ func lock(folder *os.File) bool {
 
 // unlock gives it back at once, also if a process that is being started has inherited it.
 func unlock(folder *os.File) { syscall.Flock(int(folder.Fd()), syscall.LOCK_UN) }
-
-// isDeleted reports whether an open directory is known to have been removed.
-func isDeleted(dir *os.File) bool {
-	var stat syscall.Stat_t
-	return syscall.Fstat(int(dir.Fd()), &stat) == nil && stat.Nlink == 0
-}

@@ -27,6 +27,8 @@ type Log interface {
 	// RetireCorruptFiles takes a step toward removing the files in which a read has failed. It returns the error
 	// of that read as long as a start would need such a file.
 	RetireCorruptFiles() error
+	// CheckFilesNow is the storage's CheckFiles, but never repeats an earlier result.
+	CheckFilesNow() error
 	// Dir returns the directory of the log's files.
 	Dir() string
 	// SegmentBytes returns the constant, or less in a test. The node's cache and default trigger scale with it.
