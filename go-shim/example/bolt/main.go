@@ -110,6 +110,9 @@ func run(config cluster.Config, clients net.Listener, wrap func(*counters) raft.
 	case <-signals:
 	case <-server.Done():
 	}
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second) // less than the grace period after SIGTERM
+	defer cancel()
+	_ = server.Shutdown(ctx) // Close returns any error that matters
 	check(server.Close())
 }
 

@@ -4,6 +4,7 @@
 package main
 
 import (
+	"context"
 	"encoding/gob"
 	"fmt"
 	"io"
@@ -82,6 +83,9 @@ func main() {
 	case <-signals:
 	case <-server.Done():
 	}
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second) // less than the grace period after SIGTERM
+	defer cancel()
+	_ = server.Shutdown(ctx) // Close returns any error that matters
 	check(server.Close())
 }
 

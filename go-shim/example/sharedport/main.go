@@ -99,6 +99,9 @@ func serve(ctx context.Context, listener net.Listener, config cluster.Config) er
 	case <-ctx.Done():
 	case <-server.Done():
 	}
+	limited, cancel := context.WithTimeout(context.Background(), 10*time.Second) // less than the grace period after SIGTERM
+	defer cancel()
+	_ = server.Shutdown(limited) // Close returns any error that matters
 	return server.Close()
 }
 
