@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"pontoon.dev/go-shim/internal/goexit"
 	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/raft"
 )
@@ -48,7 +49,10 @@ func (s *Server) initialize(ctx context.Context, isForced bool) error {
 	created := make(chan error, 1)
 	go func() { // it keeps the server marked for as long as its disk takes
 		var err error
-		peers, err = s.create(ctx, isForced)
+		goexit.Run(func() { peers, err = s.create(ctx, isForced) }, func() {
+			goexit.StopNode(s.Node)
+			created <- s.Err()
+		})
 		created <- err
 	}()
 	select {

@@ -41,14 +41,14 @@ func (n *Node) setAddresses(addresses addrbook.Book) {
 	if !ok {
 		return
 	}
-	n.sendMu.Lock()
-	defer n.sendMu.Unlock()
-	for id, address := range addresses {
-		if n.routes.addresses[id] = address; address == "" {
-			delete(n.routes.addresses, id)
+	n.useTransport(func() {
+		for id, address := range addresses {
+			if n.routes.addresses[id] = address; address == "" {
+				delete(n.routes.addresses, id)
+			}
+			if !n.isStopped() && !n.routes.onTrial[id] {
+				transport.SetAddress(id, address)
+			}
 		}
-		if !n.isStopped() && !n.routes.onTrial[id] {
-			transport.SetAddress(id, address)
-		}
-	}
+	})
 }

@@ -78,6 +78,8 @@ var (
 	ErrInvariant = errors.New("raft: invariant violated")
 )
 
+var errGoexit = errors.New("raft: the state machine, storage, transport or logger called runtime.Goexit, as t.Fatal does")
+
 // NotLeaderError is the error for a command that was rejected because this server is not the
 // leader. It matches ErrNotLeader, and names the leader if this server knows it.
 type NotLeaderError struct {

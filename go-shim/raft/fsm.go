@@ -16,7 +16,8 @@ import "io"
 // would block it until their context is done, and Close would block it forever. Health reports a
 // blocked FSM as ErrApplyStalled.
 //
-// The node does not recover a panic of the FSM: the process exits with that panic.
+// The node does not recover a panic of the FSM: the process exits with that panic. If the FSM, the
+// storage, the transport or the logger calls runtime.Goexit, as t.Fatal does, the node stops with an error.
 type FSM interface {
 	// Apply applies a committed entry to the state machine. A node passes each entry once, in order
 	// of index. After a restart it resumes after the last snapshot, or for a DurableFSM after the

@@ -112,10 +112,11 @@ func (n *Node) onTimer() {
 	requests, sender := n.replica.onTimer()
 	n.mu.Unlock()
 	if requests != nil {
-		n.send(requests, sender)
-		n.mu.Lock()
-		n.replica.finishEarly()
-		n.mu.Unlock()
+		n.guard(func() { n.send(requests, sender) }, func() {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			n.replica.finishEarly()
+		})
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"pontoon.dev/go-shim/internal/goexit"
 )
 
 // These bound the waits of Close for the program's own listener and connections.
@@ -28,14 +30,14 @@ func (t *TCP) Close() error {
 		listening.CompareAndDelete(t.listener, t)
 	}
 	var err error
-	listenerClosed := inBackground(func() { err = t.listener.Close() })
+	listenerClosed := t.inBackground(func() { err = t.listener.Close() })
 	t.await(listenerClosed, began.Add(listenerHeadStart))
 	t.closeConnections()
 	isListenerClosed := t.await(listenerClosed, began.Add(listenerCloseTimeout))
 	if !t.await(t.acceptEnded, time.Now().Add(acceptEndTimeout)) {
 		t.options.Logger.Info("transport: closing the listener has not ended its Accept, so one goroutine keeps waiting there")
 	}
-	if !t.await(inBackground(t.running.Wait), began.Add(connCloseTimeout)) {
+	if !t.await(t.inBackground(t.running.Wait), began.Add(connCloseTimeout)) {
 		t.options.Logger.Warn("transport: some connections or requests have not ended", "waited", connCloseTimeout)
 	}
 	t.handling.Wait()
@@ -80,11 +82,11 @@ func (t *TCP) await(done <-chan struct{}, deadline time.Time) bool {
 }
 
 // inBackground runs f, and closes the result when it has returned.
-func inBackground(f func()) <-chan struct{} {
+func (t *TCP) inBackground(f func()) <-chan struct{} {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		f()
+		goexit.Run(f, t.stopNodes)
 	}()
 	return done
 }

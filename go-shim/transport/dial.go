@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/dialer"
+	"pontoon.dev/go-shim/internal/goexit"
 	"pontoon.dev/go-shim/internal/resolve"
 )
 
@@ -105,7 +106,8 @@ func (t *TCP) openSocket(ctx context.Context, address string, via route) (net.Co
 
 func (t *TCP) connectInTime(ctx context.Context, address string) (net.Conn, error) {
 	if peer, err := netip.ParseAddrPort(address); err == nil && peer.Addr().IsGlobalUnicast() {
-		t.loopbackCheck.Do(func() { t.warnIfOwnNameIsLoopback(address) })
+		warn := func() { t.warnIfOwnNameIsLoopback(address) }
+		t.loopbackCheck.Do(func() { goexit.Run(warn, t.stopNodes) }) // this may be a goroutine of the resolver
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()

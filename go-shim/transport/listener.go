@@ -49,7 +49,7 @@ func (t *TCP) startAccepting() {
 	if isComparable(t.listener) {
 		listening.Store(t.listener, t)
 	}
-	t.acceptEnded = inBackground(t.accept)
+	t.acceptEnded = t.inBackground(t.accept)
 }
 
 // accept gives up after no error, because listeners use the same errors for their end and for one bad connection.
