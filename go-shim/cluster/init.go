@@ -39,7 +39,7 @@ func (s *Server) initialize(ctx context.Context, isForced bool) error {
 	if s.State().Term > 0 {
 		return s.clusterExists(s.config.Address + " belongs to a cluster")
 	}
-	if err := s.awaitInvitations(ctx); err != nil {
+	if err := cmp.Or(s.awaitInvitations(ctx), ctx.Err()); err != nil {
 		return err
 	}
 	if err := s.checkReachable(ctx); err != nil {

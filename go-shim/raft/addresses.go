@@ -1,6 +1,8 @@
 package raft
 
 import (
+	"context"
+
 	"pontoon.dev/go-shim/internal/addrbook"
 	"pontoon.dev/go-shim/internal/core"
 )
@@ -41,7 +43,7 @@ func (n *Node) setAddresses(addresses addrbook.Book) {
 	if !ok {
 		return
 	}
-	n.useTransport(func() {
+	n.useTransport(context.Background(), func() {
 		for id, address := range addresses {
 			if n.routes.addresses[id] = address; address == "" {
 				delete(n.routes.addresses, id)

@@ -37,7 +37,7 @@ type readGroup struct {
 // no leader, Read blocks until ctx ends. Node.Health says why there is no leader.
 func (n *Node) Read(ctx context.Context) error {
 	var group *readGroup
-	err := n.locked(func(r *replica) error {
+	err := n.act(ctx, func(r *replica) error {
 		group = r.addRead()
 		return nil
 	})

@@ -33,13 +33,13 @@ func (n *Node) transferTo(ctx context.Context, to uint64) error {
 	if err := n.awaitTarget(ctx, to); err != nil {
 		return err
 	}
-	if n.isOtherVoter(to) {
+	if ctx.Err() == nil && n.isOtherVoter(to) {
 		if err := n.emptyGate(ctx); err != nil {
 			return err
 		}
 	}
 	var term uint64
-	err := n.locked(func(r *replica) error {
+	err := n.act(ctx, func(r *replica) error {
 		term = r.publicState().Term
 		return r.startTransfer(to)
 	})

@@ -17,6 +17,9 @@ import (
 // dial connects to a server, verifies its certificate, and sends the handshake. If detour is not empty, the
 // connection goes there instead of to the server's name.
 func (t *TCP) dial(ctx context.Context, r *remote, detour string, hello greeting) (net.Conn, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()

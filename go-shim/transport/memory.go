@@ -84,7 +84,10 @@ func (e *Endpoint) Send(to uint64, request []byte, done func(reply []byte, err e
 
 // FetchSnapshot reads a snapshot file from the server with the given ID. The reader returns the
 // named file's content, starting at the given byte offset.
-func (e *Endpoint) FetchSnapshot(_ context.Context, from uint64, name string, offset int64) (io.ReadCloser, error) {
+func (e *Endpoint) FetchSnapshot(ctx context.Context, from uint64, name string, offset int64) (io.ReadCloser, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	peer, ok := e.network.route(e.id, from).(Peer)
 	if !ok {
 		return nil, ErrUnreachable

@@ -3,6 +3,7 @@
 package rafttest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -87,7 +88,7 @@ func (n *Network) connect(p passage, to uint64, request []byte) (attachment, err
 // Link between the two hosts. It fails if a chunk is lost or the other server stops.
 func (e *Endpoint) FetchSnapshot(ctx context.Context, from uint64, name string, offset int64) (io.ReadCloser, error) {
 	host, err := e.locate(from)
-	if err != nil {
+	if err = cmp.Or(ctx.Err(), err); err != nil {
 		return nil, err
 	}
 	n := e.network
