@@ -3,6 +3,7 @@ package transport
 import (
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"pontoon.dev/go-shim/internal/goexit"
@@ -60,9 +61,27 @@ func (t *TCP) closeConnections() {
 }
 
 // abort also ends a Read that Close would leave waiting for the other side, as on a stream of some multiplexers.
-func abort(conn net.Conn) {
+func abort(conn net.Conn) error {
 	conn.SetDeadline(time.Now())
-	conn.Close()
+	return conn.Close()
+}
+
+// dialedConn makes every Close an abort. Its readers renew their deadlines, so Read also fails by itself afterwards.
+type dialedConn struct {
+	net.Conn
+	isClosed atomic.Bool
+}
+
+func (c *dialedConn) Close() error {
+	c.isClosed.Store(true)
+	return abort(c.Conn)
+}
+
+func (c *dialedConn) Read(b []byte) (int, error) {
+	if c.isClosed.Load() {
+		return 0, net.ErrClosed
+	}
+	return c.Conn.Read(b)
 }
 
 // await reports whether done is closed in time. The deadline applies only if the program's code can be the cause.
