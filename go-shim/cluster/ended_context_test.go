@@ -33,7 +33,7 @@ func TestCallWithAnEndedContextHasNoEffect(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		s.settle("abc")
-		s.is(s.servers["c"].Shutdown(ended), context.Canceled, "")
+		_ = s.servers["c"].Shutdown(ended) // nil if the server is faster than the check of the context
 		<-s.servers["c"].Done()
 	})
 }

@@ -99,7 +99,8 @@ func TestCallWithAnEndedContextHasNoEffect(t *testing.T) {
 func TestEndedContextStillAllowsObservingAndStopping(t *testing.T) {
 	runUserCode(t, false, func(c *userCluster) {
 		applied := c.leader.State().AppliedIndex
-		if now, later := c.leader.WaitApplied(endedContext(), applied), c.leader.WaitApplied(endedContext(), applied+1); now != nil || later == nil {
+		now, later := c.leader.WaitApplied(endedContext(), applied), c.leader.WaitApplied(endedContext(), applied+1)
+		if now != nil || later == nil {
 			c.Errorf("WaitApplied returns %v for an applied index, and %v for the next", now, later)
 		}
 		events := 0

@@ -5,7 +5,6 @@ package transport
 import (
 	"context"
 	"io"
-	"log/slog"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -56,7 +55,7 @@ func TestEndingADialedConnectionEndsItsRead(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				streams, listener := &silentStreams{t: t}, &link{closed: make(chan struct{})}
-				tcp := must(Listen(Options{ID: 1, Listener: listener, Dialer: streams, InsecurePlainText: true, Logger: slog.New(slog.DiscardHandler)}))
+				tcp := must(Listen(Options{ID: 1, Listener: listener, Dialer: streams, InsecurePlainText: true}))
 				group := tcp.Group(1)
 				group.SetAddress(2, "b:1")
 				ctx, cancel := context.WithCancel(t.Context())

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log/slog"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -37,7 +36,7 @@ func TestFetchSnapshotWithAnEndedContextHasNoEffect(t *testing.T) {
 		var network Network
 		network.Attach(2, untouchable{t: t})
 		listener := &link{closed: make(chan struct{})}
-		tcp := must(Listen(Options{ID: 1, Listener: listener, Dialer: untouchable{t: t}, InsecurePlainText: true, Logger: slog.New(slog.DiscardHandler)}))
+		tcp := must(Listen(Options{ID: 1, Listener: listener, Dialer: untouchable{t: t}, InsecurePlainText: true}))
 		defer tcp.Close()
 		group := tcp.Group(1)
 		group.SetAddress(2, "b:1")
