@@ -115,17 +115,17 @@ func TestShutdownGivesUpWithoutProgress(t *testing.T) {
 	}
 }
 
-// The transfer ends the leadership while Shutdown still waits for the command.
+// The transfer ends the leadership while Shutdown still waits for the slow disk.
 func TestShutdownAwaitsAnElectionThatIsInProgress(t *testing.T) {
 	runBurst(t, 3, fastDisk, nil, func(c *burst) {
-		leaderSyncsIn(200 * time.Millisecond)(c)
-		wait := c.propose(c.Context(), 1, 8)
-		time.Sleep(20 * time.Millisecond)
+		slowLeaderDisk(c)
+		wait := c.propose(c.Context(), 8, mib)
+		synctest.Wait()
 		transfer := concurrently(1, func(int) error { return c.leader.TransferLeadership(c.Context(), c.follower()) })
 		synctest.Wait()
 		c.expectSuccess([]error{c.leader.Shutdown(c.Context())})
 		c.expectSuccess(transfer())
-		wait()
+		c.expectSuccess(wait())
 	})
 }
 
