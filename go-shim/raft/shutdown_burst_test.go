@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -113,6 +114,24 @@ func TestShutdownGivesUpWithoutProgress(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The writer takes these commands from the queue itself, and so does not know the last index that it saves.
+func TestShutdownDoesNotTakeApplyingForSaving(t *testing.T) {
+	runBurst(t, 1, fastDisk, shortTimeouts, func(c *burst) {
+		leaderAppliesIn(100 * time.Millisecond)(c)
+		wait := concurrently(1, func(int) error {
+			_, errs := c.leader.ProposeAll(c.Context(), slices.Repeat([][]byte{numbered(0, 64*kib)}, 12))
+			return cmp.Or(errs...)
+		})
+		synctest.Wait()
+		began := time.Now()
+		c.expectSuccess([]error{c.leader.Shutdown(c.Context())})
+		if took := time.Since(began); took > 2*stopTimeout {
+			c.Errorf("Shutdown took %v", took)
+		}
+		wait()
+	})
 }
 
 // The transfer ends the leadership while Shutdown still waits for the slow disk.
