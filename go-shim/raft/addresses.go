@@ -1,6 +1,8 @@
 package raft
 
 import (
+	"context"
+
 	"pontoon.dev/go-shim/internal/addrbook"
 	"pontoon.dev/go-shim/internal/core"
 )
@@ -41,14 +43,14 @@ func (n *Node) setAddresses(addresses addrbook.Book) {
 	if !ok {
 		return
 	}
-	n.sendMu.Lock()
-	defer n.sendMu.Unlock()
-	for id, address := range addresses {
-		if n.routes.addresses[id] = address; address == "" {
-			delete(n.routes.addresses, id)
+	n.useTransport(context.Background(), func() {
+		for id, address := range addresses {
+			if n.routes.addresses[id] = address; address == "" {
+				delete(n.routes.addresses, id)
+			}
+			if !n.isStopped() && !n.routes.onTrial[id] {
+				transport.SetAddress(id, address)
+			}
 		}
-		if !n.isStopped() && !n.routes.onTrial[id] {
-			transport.SetAddress(id, address)
-		}
-	}
+	})
 }

@@ -3,7 +3,10 @@ package transport
 import (
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
+
+	"pontoon.dev/go-shim/internal/goexit"
 )
 
 // These bound the waits of Close for the program's own listener and connections.
@@ -28,14 +31,14 @@ func (t *TCP) Close() error {
 		listening.CompareAndDelete(t.listener, t)
 	}
 	var err error
-	listenerClosed := inBackground(func() { err = t.listener.Close() })
+	listenerClosed := t.inBackground(func() { err = t.listener.Close() })
 	t.await(listenerClosed, began.Add(listenerHeadStart))
 	t.closeConnections()
 	isListenerClosed := t.await(listenerClosed, began.Add(listenerCloseTimeout))
 	if !t.await(t.acceptEnded, time.Now().Add(acceptEndTimeout)) {
 		t.options.Logger.Info("transport: closing the listener has not ended its Accept, so one goroutine keeps waiting there")
 	}
-	if !t.await(inBackground(t.running.Wait), began.Add(connCloseTimeout)) {
+	if !t.await(t.inBackground(t.running.Wait), began.Add(connCloseTimeout)) {
 		t.options.Logger.Warn("transport: some connections or requests have not ended", "waited", connCloseTimeout)
 	}
 	t.handling.Wait()
@@ -58,9 +61,27 @@ func (t *TCP) closeConnections() {
 }
 
 // abort also ends a Read that Close would leave waiting for the other side, as on a stream of some multiplexers.
-func abort(conn net.Conn) {
+func abort(conn net.Conn) error {
 	conn.SetDeadline(time.Now())
-	conn.Close()
+	return conn.Close()
+}
+
+// dialedConn makes every Close an abort. Its readers renew their deadlines, so Read also fails by itself afterwards.
+type dialedConn struct {
+	net.Conn
+	isClosed atomic.Bool
+}
+
+func (c *dialedConn) Close() error {
+	c.isClosed.Store(true)
+	return abort(c.Conn)
+}
+
+func (c *dialedConn) Read(b []byte) (int, error) {
+	if c.isClosed.Load() {
+		return 0, net.ErrClosed
+	}
+	return c.Conn.Read(b)
 }
 
 // await reports whether done is closed in time. The deadline applies only if the program's code can be the cause.
@@ -80,11 +101,11 @@ func (t *TCP) await(done <-chan struct{}, deadline time.Time) bool {
 }
 
 // inBackground runs f, and closes the result when it has returned.
-func inBackground(f func()) <-chan struct{} {
+func (t *TCP) inBackground(f func()) <-chan struct{} {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		f()
+		goexit.Run(f, t.stopNodes)
 	}()
 	return done
 }

@@ -10,12 +10,16 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/dialer"
+	"pontoon.dev/go-shim/internal/goexit"
 	"pontoon.dev/go-shim/internal/resolve"
 )
 
 // dial connects to a server, verifies its certificate, and sends the handshake. If detour is not empty, the
 // connection goes there instead of to the server's name.
 func (t *TCP) dial(ctx context.Context, r *remote, detour string, hello greeting) (net.Conn, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
@@ -105,7 +109,8 @@ func (t *TCP) openSocket(ctx context.Context, address string, via route) (net.Co
 
 func (t *TCP) connectInTime(ctx context.Context, address string) (net.Conn, error) {
 	if peer, err := netip.ParseAddrPort(address); err == nil && peer.Addr().IsGlobalUnicast() {
-		t.loopbackCheck.Do(func() { t.warnIfOwnNameIsLoopback(address) })
+		warn := func() { t.warnIfOwnNameIsLoopback(address) }
+		t.loopbackCheck.Do(func() { goexit.Run(warn, t.stopNodes) }) // this may be a goroutine of the resolver
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
@@ -113,7 +118,7 @@ func (t *TCP) connectInTime(ctx context.Context, address string) (net.Conn, erro
 	if err != nil {
 		return nil, err
 	}
-	return comparableConn(conn), nil
+	return &dialedConn{Conn: conn}, nil
 }
 
 // warnIfOwnNameIsLoopback runs when a peer turns out to be on another machine. Many hosts map their own
