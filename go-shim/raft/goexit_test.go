@@ -49,6 +49,11 @@ func (u *userCode) Save(change *raft.Change) error {
 func (u *userCode) CheckFiles() error           { u.enter("CheckFiles"); return nil }
 func (u *userCode) Write(b []byte) (int, error) { u.enter("Logger"); return len(b), nil }
 
+func (u *userCode) CheckCertificate() (time.Time, error) {
+	u.enter("CheckCertificate")
+	return time.Time{}, nil
+}
+
 func (u *userCode) Send(to uint64, request []byte, done func([]byte, error)) {
 	u.enter("Send")
 	u.transportCalls.Add(1)
@@ -188,6 +193,7 @@ func TestGoexitInUserCodeStopsTheNode(t *testing.T) {
 		{"Storage.Save", onLeader, proposeAtLeader},
 		{"Storage.Save below handleInOrder", onFollower, proposeAtLeader},
 		{"CheckFiles", onLeader, takeSnapshot},
+		{"CheckCertificate", onLeader, func(c *userCluster) { c.leader.Health() }},
 		{"Logger", onLeader, transferAway},
 		{"Send below writeBatch", onLeader, proposeAtLeader},
 		{"Send below onTimer", onLeader, proposeDuringASave},
