@@ -62,20 +62,23 @@ func (s *session) announceIgnoredRaft() {
 	}
 	isImplicit := s.showsSteps() || s.testsBundledLab()
 	if isImplicit && s.overlay.IgnoresRaftFile() {
+		file := filepath.Join(s.tree.Raft, "raft.go")
+		if s.names != nil {
+			file = s.names.Replace(file)
+		}
 		fmt.Fprintf(os.Stderr, "labrun: %s is ignored, because Pontoon replaces it. To test that file, run %s in its directory.\n",
-			displayPath(filepath.Join(s.tree.Raft, "raft.go")), goTestCommand(s.tree))
+			displayPath(file), goTestCommand(s.tree))
 	}
 }
 
-// goTestCommand returns go test with the settings that the years before modules need.
+// goTestCommand returns go test with the settings that the years before modules need, or labrun test where go test fails.
 func goTestCommand(tree *labtree.Tree) string {
-	switch tree.Layout {
-	case labtree.GOPATH:
-		if tree.LacksSrc() {
-			return "labrun test"
-		}
+	switch {
+	case tree.NoGoMod, tree.LacksSrc():
+		return "labrun test"
+	case tree.Layout == labtree.GOPATH:
 		return shell.Assignments("GO111MODULE=off", "GOPATH="+tree.GoPath) + " go test"
-	case labtree.Relative:
+	case tree.Layout == labtree.Relative:
 		return "GO111MODULE=off go test"
 	default:
 		return "go test"
