@@ -39,8 +39,8 @@ const (
 	// its printed form. For nextIndex and matchIndex, Peer is the server whose element changed.
 	// Stack is empty if the source line is not known.
 	LineWrite
-	// LineInitial gives the initial value of one of Raft's state variables. It sets the same fields
-	// as [LineWrite]. Its source line is in the Raft's constructor.
+	// LineInitial gives the value of one of Raft's state variables when the constructor returns, unless
+	// a [LineWrite] has given it. It sets the same fields. Its source line is in the constructor.
 	LineInitial
 	// LineAssign marks an assignment in the service that runs on top of Raft. The Name field is the
 	// assignment's left-hand side. If the goroutine was applying a log entry that it had received

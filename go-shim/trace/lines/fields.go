@@ -43,7 +43,11 @@ type field struct {
 	peer        int
 	term, index int // of a log: the fields of its entries, or -1
 	seen        value
+	written     bool // a change has been recorded
 }
+
+// isUnwritten reports whether f is a single variable that still has the value with which it was found.
+func (f *field) isUnwritten() bool { return f.seen.valid && !f.written && f.peer == trace.None }
 
 // value is what a field holds. Of a log it is the length, and the last entry's term and index.
 type value struct {

@@ -13,6 +13,7 @@ type Server struct {
 	group       uint16
 	id, peers   int
 	constructor string // the line that declares it
+	made        bool   // the constructor has returned
 	killed      bool
 
 	raft     reflect.Value // a pointer; invalid until it is known
@@ -50,6 +51,8 @@ func (s *Server) Made(raft any) {
 	if g := current(); s != nil && g != nil {
 		s.adopt(raft)
 		s.compare(g, false)
+		s.made = true
+		s.recordInitial()
 		g.server, g.call, g.assigned = nil, 0, nil // the service may restore its state next
 	}
 }
@@ -81,7 +84,7 @@ func (s *Server) line(kind trace.LineKind, stack string) trace.Line {
 	return l
 }
 
-// adopt finds the fields of the server's struct, and records their values.
+// adopt finds the fields of the server's struct, and notes their values.
 func (s *Server) adopt(raft any) {
 	v := reflect.ValueOf(raft)
 	if s.raft.IsValid() || s.killed || s.constructor == "" || v.Kind() != reflect.Pointer || v.IsNil() || v.Elem().Kind() != reflect.Struct {
@@ -90,7 +93,16 @@ func (s *Server) adopt(raft any) {
 	s.raft, s.from, s.to = v, v.Pointer(), v.Pointer()+v.Type().Elem().Size()
 	s.fields = findFields(v.Type().Elem(), s.peers)
 	for _, f := range s.fields {
-		if f.update(s.raft) && f.peer == trace.None {
+		f.update(s.raft)
+	}
+	s.recordInitial()
+}
+
+// recordInitial records the fields that have no recorded write. It waits for the constructor to return, because until
+// then a field may only have the zero value of a new struct.
+func (s *Server) recordInitial() {
+	for _, f := range s.fields {
+		if s.made && f.isUnwritten() {
 			record(f.describe(s.line(trace.LineInitial, s.constructor)))
 		}
 	}
@@ -168,6 +180,7 @@ func (s *Server) compare(g *goroutine, wrote bool) {
 		if !f.update(s.raft) {
 			continue
 		}
+		f.written = true
 		l := f.describe(s.line(trace.LineWrite, ""))
 		if wrote {
 			l.Stack, l.Call = callers().text, g.call
