@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"pontoon.dev/labrun/internal/explain/phrase"
 	"pontoon.dev/labrun/internal/gotool"
 )
 
@@ -85,7 +86,7 @@ func (f *Finding) briefFields() [][]string {
 	rule := cmp.Or(f.Tested, f.Violated, ruleRecord(f.shown.scenario.Rule))
 	fields := [][]string{wrapped("  - ", f.briefHeading()+". Rule: "+rule.Text), wrapped("    saw: ", f.facts.Brief)}
 	if f.crashed() && f.Line != "" {
-		fields[1] = wrapped("    saw: ", f.Seen+" at "+f.Line)
+		fields[1] = wrapped("    saw: ", f.Seen+" at "+phrase.Lines(f.place.Stack))
 	} else if f.keyLine != "" {
 		fields = append(fields, wrapped("    ran: ", f.keyLine))
 	}

@@ -162,9 +162,15 @@ func TestReports(t *testing.T) {
 }
 
 func TestExitInMakeIsNoFinding(t *testing.T) {
-	_, err := buggyRaft(t).check(t, "BUG=exits-in-make", "A")
-	if want := "cannot run the scenarios: the process ended before the first call of Make returned: the log file exists"; err == nil || err.Error() != want {
-		t.Errorf("got %v, want %s", err, want)
+	for bug, reason := range map[string]string{
+		"exits-in-make":     "the log file exists",
+		"exits-with-advice": "cannot open raft.log … remove it first",
+	} {
+		_, err := buggyRaft(t).check(t, "BUG="+bug, "A")
+		want := "cannot run the scenarios: the process ended before the first call of Make returned: " + reason
+		if err == nil || err.Error() != want {
+			t.Errorf("got %v, want %s", err, want)
+		}
 	}
 }
 

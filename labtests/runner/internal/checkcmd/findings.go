@@ -2,12 +2,11 @@ package checkcmd
 
 import (
 	"cmp"
-	"path"
 	"slices"
-	"strings"
 
 	"pontoon.dev/go-shim/lab/conformance/rig"
 
+	"pontoon.dev/labrun/internal/explain/phrase"
 	"pontoon.dev/labrun/internal/explain/source"
 	"pontoon.dev/labrun/internal/labtree"
 )
@@ -162,12 +161,8 @@ func newFinding(tree *labtree.Tree, r *result, o observation, rule *rig.Rule) *F
 	}
 	f.fault, f.facts = o, *o.Facts
 	f.Servers, f.Index, f.Blocked = o.Facts.Servers, o.Facts.Index, o.Facts.Blocked
-	var frames []string
-	for _, frame := range o.stack[:min(siteFrames, len(o.stack))] {
-		frames = append(frames, path.Base(frame.Place)+" "+frame.Function)
-	}
-	if frames != nil {
-		f.locate(source.Place{Stack: strings.Join(frames, " < "), Action: "panics"})
+	if len(o.stack) > 0 {
+		f.locate(source.Place{Stack: phrase.Stack(o.stack), Action: "panics"})
 	}
 	if !o.inSetUp && !f.isRandom() {
 		f.Tested = ruleRecord(r.scenario.Rule)

@@ -153,6 +153,9 @@ func (f *Finding) readLines(events int) (*trace.Trace, explain.Finding, error) {
 		step.From = min(step.From, recorded.Events[sent].At)
 	}
 	f.locate(source.PlaceOf(recorded, at, step))
+	if f.crashed() {
+		f.place = f.place.AfterStrayIndex(recorded)
+	}
 	rule := cmp.Or(f.Violated, ruleRecord(f.shown.scenario.Rule))
 	found := explain.Finding{Rule: explain.Rule{ID: rule.ID, Title: "labrun check: " + rule.ID, Section: rule.Source, Says: rule.Text}, At: at, Because: f.Seen}
 	found.Lines, f.keyLine = source.OfStep(recorded, at, step)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -114,7 +115,7 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 	case run.Ended || run.How() == "hang" || run.Wall == 0 || strings.HasSuffix(run.Reason, "signal: killed"):
 		r.unfinished = cmp.Or(run.Failure.Text, run.Reason, "the process ended before the scenario did")
 	case !started:
-		r.unusable = "the process ended before the first call of Make returned: " + run.Failure.Text
+		r.unusable = "the process ended before the first call of Make returned: " + earlyError(run.Failure)
 	default:
 		r.observeCrash()
 	}
@@ -125,6 +126,16 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 		r.observations = slices.DeleteFunc(r.observations, observation.isPrecondition)
 	}
 	return r
+}
+
+var errorLine = regexp.MustCompile(`(?i)\b(error|fatal|failed|cannot|invalid|no such|denied)\b`)
+
+// earlyError says why a process ended before its scenario. The last line stays, because an earlier error may be harmless.
+func earlyError(ending failure.Summary) string {
+	if i := slices.IndexFunc(ending.Lines, errorLine.MatchString); i >= 0 && i < len(ending.Lines)-1 && ending.Crash == nil {
+		return ending.Lines[i] + " … " + ending.Text
+	}
+	return ending.Text
 }
 
 // whyNotStarted returns why the run could not start its scenario, or "".

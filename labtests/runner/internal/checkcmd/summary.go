@@ -3,12 +3,12 @@ package checkcmd
 import (
 	"cmp"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
 	"pontoon.dev/go-shim/lab/conformance/rig"
 
+	"pontoon.dev/labrun/internal/explain/phrase"
 	"pontoon.dev/labrun/internal/explain/source"
 )
 
@@ -66,7 +66,7 @@ func distinctBugs(findings []*Finding) (bugs, repeats []*Finding) {
 type form int
 
 const (
-	shortForm  form = iota // with the line, and the flags that show the rest
+	shortForm  form = iota // with the line, its action if that is the cause, and the flags that show the rest
 	middleForm             // also with what that line did
 	fullForm               // also with the rule, and the whole command
 )
@@ -134,18 +134,12 @@ func (f *Finding) entry(prefix string, length form) []string {
 		return append(lines, indent+cmp.Or(f.Replay, "For the details, add "+f.flags()))
 	case f.Line == "":
 		return f.withFlags(paragraph(prefix, f.sentence()), prefix)
+	case f.place.IsCause:
+		return f.withFlags(paragraph(prefix, f.sentence()+" "+phrase.Lines(f.place.Stack)+" "+f.place.Action+"."), prefix)
 	case length == middleForm:
 		return f.withFlags(paragraph(prefix, f.sentence()+" "+f.place.String()), prefix)
 	}
-	return f.withFlags(paragraph(prefix, f.shortPlace()+": "+f.sentence()), prefix)
-}
-
-// shortPlace returns a finding's line. For a panic it adds the caller, because many bugs panic in one accessor of the log.
-func (f *Finding) shortPlace() string {
-	if stack := f.fault.stack; len(stack) > 1 {
-		return f.Line + " < " + path.Base(stack[1].Place)
-	}
-	return f.Line
+	return f.withFlags(paragraph(prefix, phrase.Lines(f.place.Stack)+": "+f.sentence()), prefix)
 }
 
 // context returns the sentence about a finding's line. Unless that line is the fault itself, it adds the
@@ -186,7 +180,11 @@ func (f *Finding) flags() string {
 }
 
 // sentence returns the observation. For a stall, it says which servers are behind instead of listing all states.
+// A deadlock whose cause is known needs no other calls as context.
 func (f *Finding) sentence() string {
+	if observed, _, hasContext := strings.Cut(f.facts.Brief, ". "); hasContext && f.Blocked != "" && f.place.IsCause {
+		return observed + "."
+	}
 	states := f.awaited()
 	if f.topic() != source.OfStall || len(f.facts.Servers) < 2 || f.advice || len(states) == 0 {
 		return f.facts.Brief

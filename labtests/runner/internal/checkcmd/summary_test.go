@@ -89,9 +89,14 @@ func TestSummaryNamesTheLine(t *testing.T) {
 		{"snapshot-call-sends", "snapshot-while-applying", `snapshot.go:\d+ Snapshot is blocked in a send`},
 		{"spins-in-install", "install-prefix", `snapshot.go:\d+ InstallSnapshot runs a loop without waiting, and holds`},
 		{"panics-with-brackets", "install-prefix", `panic: no room in \[2, 5\]\. snapshot.go:\d+`},
-		{"restart-clears-vote", "voter-restarts", `had two leaders.* At raft.go:\d+ readPersist.func\d, S\d sets votedFor from \d to -1`},
-		{"commits-old-term", "figure-8", `At append.go:\d+ advanceCommit, S\d sets commitIndex from 1 to 2`},
+		{"restart-clears-vote", "voter-restarts", `had two leaders.* At raft.go:\d+ readPersist.func\d < [^,]*, S\d sets votedFor from \d to -1`},
+		{"commits-old-term", "figure-8", `At append.go:\d+ advanceCommit < [^,]*, S\d sets commitIndex from 1 to 2`},
 		{"always-truncates", "^outdated-append$", `At append.go:\d+ AppendEntries, S\d sets len\(log\) from \d to`},
+		// An effect is traced to the write before it.
+		{"lowers-commit", "^outdated-append$", `append.go:\d+ AppendEntries lowers commitIndex from \d to \d, before raft.go:\d+ sends it`},
+		{"lowers-applied", "^outdated-append$", `append.go:\d+ AppendEntries lowers lastApplied from \d to \d, before raft.go:\d+ sends it`},
+		{"lowers-applied", "outdated-append-after-snapshot", `applier panics, after append.go:\d+ set lastApplied to \d`},
+		{"sets-vote-later+vote-not-saved", "^voter-restarts$", `RequestVote, S\d sets votedFor from -1 to \d, and crashes before it saves`},
 		// A stall names the first stage that did not complete.
 		{"term-or-index-lower", "candidate-newer-log", `None of them leads. At election.go:\d+ RequestVote, S\d rejects .* lastLogIndex 2`},
 		{"never-backs-up", "short-follower", `AppendEntries, S\d rejects an AppendEntries .* which ends up with nextIndex\[\d\] = 7`},
@@ -111,6 +116,29 @@ func TestSummaryNamesTheLine(t *testing.T) {
 		}
 		if !regexp.MustCompile(`Summary\..*` + c.want + `.* check -run `).MatchString(printed(report)) {
 			t.Errorf("%s: %s", c.bug, printed(report))
+		}
+	}
+}
+
+func TestZeroValueOfANewStructIsNotReported(t *testing.T) {
+	report := reportOf(t, "sets-vote-later+vote-not-read", "voter-restarts")
+	zeroValue := regexp.MustCompile(`starts with [^:]*votedFor = 0|votedFor from 0 to -1, at raft.go:\d+ makeRaft`)
+	if text := printed(report); zeroValue.MatchString(text) || !regexp.MustCompile(`Summary\..* sets votedFor .*-1\.`).MatchString(text) {
+		t.Error(text)
+	}
+}
+
+func TestShortEntryHasTheCauseOrTheCallers(t *testing.T) {
+	for _, c := range []struct{ bug, scenario, want string }{
+		{"start-keeps-lock", "start-on-follower", `did not return within 5s\. raft.go:\d+ returns without releasing the lock`},
+		{"lowers-commit", "^outdated-append$", `on applyCh .*\. append.go:\d+ lowers commitIndex`},
+		{"ignores-reply-term", "higher-term-reply", `^bugs.go:\d+ < append.go:\d+: `},
+		{"prev-within-snapshot", "within-snap", `^raft.go:\d+ < append.go:\d+: panic`},
+	} {
+		report := reportOf(t, c.bug, c.scenario)
+		entry := append(report.Findings, report.Advice...)[0].entry("", shortForm)
+		if text := strings.Join(strings.Fields(strings.Join(entry, " ")), " "); !regexp.MustCompile(c.want).MatchString(text) {
+			t.Errorf("%s: %s", c.bug, text)
 		}
 	}
 }

@@ -21,8 +21,7 @@ type Indexes struct {
 // Note returns a sentence for findings whose indexes differ from those in the messages, or "".
 func (i Indexes) Note() string {
 	if i.lastLogAssumed {
-		i.lastLog, i.lastLogAssumed = 0, false
-		return i.Note() + " (labrun assumes that lastLogIndex counts from 0; the messages leave that open.)"
+		return i.WithoutLastLog().Note() + " (labrun assumes that lastLogIndex counts from 0; the messages leave that open.)"
 	}
 	var fields []string
 	for at, add := range []uint64{i.prev, i.lastLog, i.commit, i.snapshot} {
@@ -37,6 +36,12 @@ func (i Indexes) Note() string {
 		return " (This Raft's leaderCommit is 1 for an empty log; it is read as the first index that is not committed.)"
 	}
 	return ""
+}
+
+// WithoutLastLog returns the conventions of all fields but lastLogIndex.
+func (i Indexes) WithoutLastLog() Indexes {
+	i.lastLog, i.lastLogAssumed = 0, false
+	return i
 }
 
 // Plain reports whether all fields count from 1, so that they can be compared with recorded variables.

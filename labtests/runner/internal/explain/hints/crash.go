@@ -191,8 +191,8 @@ func findExit(c *model.Cluster, report model.Report) {
 
 func panicPlace(c *model.Cluster) string {
 	if g, printed := c.Output.Panicking(); printed {
-		return fmt.Sprintf(" in %s (%s)", g.Frames[0].Function, g.Frames[0].Place)
-	} else if place := c.EndedAt(); place != "" && !strings.Contains(c.Failure(), place) {
+		return fmt.Sprintf(" in %s (%s%s)", g.Frames[0].Function, g.Frames[0].Place, phrase.Callers(phrase.Stack(g.Frames)))
+	} else if place := phrase.Lines(c.EndedAt()); place != "" && !strings.Contains(c.Failure(), place) {
 		return " at " + place
 	}
 	return ""
@@ -220,7 +220,10 @@ func describePast(c *model.Cluster, last model.Action) string {
 	if onlyStarted && c.Culprit() == nil && c.BeforeFailure(last.Pos) > model.Instant {
 		return "" // nothing ties the end to that server
 	}
-	text := fmt.Sprintf(" Before the end, at %s, server %d %s.", c.When(last.Pos), last.Server, describeAction(c, last))
+	text := ""
+	if !isPastHeartbeat(c, last) {
+		text = fmt.Sprintf(" Before the end, at %s, server %d %s.", c.When(last.Pos), last.Server, describeAction(c, last))
+	}
 	if last.Installed.Event != nil {
 		text += fmt.Sprintf(" It had received an InstallSnapshot at %s.", c.When(last.Installed.Pos))
 	}
@@ -237,6 +240,15 @@ func describePast(c *model.Cluster, last model.Action) string {
 		text += fmt.Sprintf(" It had restarted at %s.", c.When(last.Restarted.Pos))
 	}
 	return text
+}
+
+// isPastHeartbeat reports whether a server's last action was a successful heartbeat that was over before the end.
+func isPastHeartbeat(c *model.Cluster, last model.Action) bool {
+	k := c.Calls[model.MessageID(last.Step)]
+	if !last.GetsReply() || !k.Is(trace.AppendEntries) || k.Reply == nil {
+		return false
+	}
+	return k.Request.Entries == 0 && k.Reply.OK && c.BeforeFailure(last.Pos) > model.Instant
 }
 
 func describeAction(c *model.Cluster, last model.Action) string {

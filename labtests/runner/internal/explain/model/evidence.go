@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"pontoon.dev/go-shim/trace"
@@ -24,7 +25,12 @@ func (c *Cluster) Reporter(rule finding.Rule, suspicion bool, keep func(e Step, 
 			adjust(&rule)
 			args = args[:len(args)-1]
 		}
-		because = fmt.Sprintf(because, args...) + c.Indexes.Note()
+		because = fmt.Sprintf(because, args...)
+		indexes := c.Indexes
+		if suspicion && !strings.Contains(because, "lastLogIndex") {
+			indexes = indexes.WithoutLastLog() // unlike a rule, an observation infers nothing from a field that it does not quote
+		}
+		because += indexes.Note()
 		if c.termsRaised {
 			because += " (This Raft counts terms from 0; they are shown counting from 1.)"
 		}

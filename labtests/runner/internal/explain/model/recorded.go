@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
 // Variable is one of Figure 2's variables in one incarnation of a server. StateLogLength stands for the log.
@@ -24,6 +25,7 @@ type Write struct {
 	Old *Write // the value that it replaced
 	// From is the value before the critical section of w. It is nil if that section replaced w again.
 	From *Write
+	next *Write // the write by which that section replaced w, or nil
 }
 
 // Recorded is the recorded state of all servers. Where it exists, it outranks what messages imply.
@@ -48,9 +50,10 @@ func Record(t *trace.Trace) *Recorded {
 		case trace.LineWrite, trace.LineInitial:
 			v := r.VariableOf(l)
 			old := r.Last(v, l.Before)
-			w := &Write{l, i, old, old}
+			w := &Write{Line: l, Pos: i, Old: old, From: old}
 			if old != nil && v.Field != trace.StateLogLength && sameSection(old.Line, l) {
 				w.From, old.From = old.From, nil
+				old.next = w
 			}
 			r.Writes[v] = append(r.Writes[v], w)
 		}
@@ -106,6 +109,44 @@ func (w *Write) Find(matches func(*Write) bool) *Write {
 // Fell reports whether the critical section that ended with w lowered a positive value. For a log, each write counts.
 func (w *Write) Fell() bool { return w.From != nil && w.From.Value > max(w.Value, 0) }
 
+// Settled returns the last write of w's variable in the critical section of w. The values before it are no results.
+func (w *Write) Settled() *Write {
+	for w.next != nil {
+		w = w.next
+	}
+	return w
+}
+
+// Rewind returns the write that took a server back to the entry or the snapshot that it delivers at an event, or nil.
+// If lastApplied only followed commitIndex down, that is the write of commitIndex.
+func (r *Run) Rewind(delivery Step) *Write {
+	index := delivery.Index
+	if delivery.DeliversSnapshot() {
+		index++ // lastApplied may rightly be at a snapshot's index
+	}
+	lowersCommit := func(w *Write) bool { return w.Below(index) && w.From.AtLeast(index) }
+	applied := r.Value(delivery.Server, trace.StateApplied, delivery.Pos)
+	fall := applied.Find(func(w *Write) bool { return w.Below(index) && w.Old.AtLeast(index) })
+	switch {
+	case fall != nil:
+		if commit := r.Value(delivery.Server, trace.StateCommit, fall.Before); lowersCommit(commit) && commit.Value == fall.Value {
+			return commit
+		}
+		return fall
+	case applied.AtLeast(1):
+		return nil // a lower commitIndex has had no effect on it
+	}
+	return r.Value(delivery.Server, trace.StateCommit, delivery.Pos).Find(lowersCommit)
+}
+
+// Replaced returns the value before a write that lowered its variable, without the intermediate values of its section.
+func (w *Write) Replaced() *Write {
+	if w.Fell() {
+		return w.From
+	}
+	return w.Old
+}
+
 // KnowsOld reports whether Old is certainly what w replaced. A vote in a nested struct may have been cleared in
 // between by setting a pointer to nil, which is not recorded.
 func (w *Write) KnowsOld() bool {
@@ -114,9 +155,7 @@ func (w *Write) KnowsOld() bool {
 }
 
 // Place returns the source line of w, with a preposition.
-func (w *Write) Place() string { return "at " + cmp.Or(Innermost(w.Line), "an unknown line") }
-
-func Innermost(l *trace.Line) string { return strings.Split(l.Stack, " < ")[0] }
+func (w *Write) Place() string { return "at " + cmp.Or(phrase.Place(w.Stack), "an unknown line") }
 
 func (w *Write) String() string {
 	if w.Kind == trace.LineInitial {

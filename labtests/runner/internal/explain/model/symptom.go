@@ -125,12 +125,12 @@ func (r *Run) outlivedFailure() bool {
 // ProcessEnded reports whether the code under test panicked or exited.
 func (r *Run) ProcessEnded() bool { return r.Ending() == Crashed || r.Ending() == Exited }
 
-// EndedAt returns the recorded place at which the code under test ended the process by the time of the failure, or "".
-func (r *Run) EndedAt() (place string) {
+// EndedAt returns the recorded stack with which the code under test ended the process by the time of the failure, or "".
+func (r *Run) EndedAt() (stack string) {
 	if i := EndOf(r.Trace); i >= 0 && r.Trace.Lines[i].Before <= r.FailedAt+1 {
-		place, _, _ = strings.Cut(r.Trace.Lines[i].Stack, " ")
+		stack = r.Trace.Lines[i].Stack
 	}
-	return place
+	return stack
 }
 
 // PanicInService reports whether a panic or an exit is in the code above Raft. A panic without a
@@ -141,5 +141,6 @@ func (r *Run) PanicInService() bool {
 		return true
 	}
 	inClerk := r.Clients && strings.HasPrefix(text, "panic: ") && !strings.Contains(text, ".go:")
-	return inClerk || strings.Contains(r.EndedAt(), "/") || inService.MatchString(text)
+	place, _, _ := strings.Cut(r.EndedAt(), " ")
+	return inClerk || strings.Contains(place, "/") || inService.MatchString(text)
 }

@@ -206,9 +206,18 @@ func (o *applyOrder) checkNext(d *delivery, e model.Step) {
 		o.report(e, servers, evidence, "Server %d applied index %d directly after index %d.%s",
 			e.Server, e.Index, d.last, o.describePassing(e, d.last+1))
 	default:
-		o.report(e, servers, evidence, "Server %d applied index %d, but had already applied index %d (%s).",
-			e.Server, o.IndexOf(e), d.last, o.When(d.at))
+		o.report(e, servers, evidence, "Server %d applied index %d, but had already applied index %d (%s).%s",
+			e.Server, o.IndexOf(e), d.last, o.When(d.at), o.describeRewind(e))
 	}
+}
+
+// describeRewind describes the write that made a server deliver an index again, or returns "".
+func (o *applyOrder) describeRewind(e model.Step) string {
+	w := o.Rewind(e)
+	if w == nil {
+		return ""
+	}
+	return fmt.Sprintf(" %s fell from %s to %s %s.", w.Name, w.Replaced().Text, w.Text, w.Place())
 }
 
 // describePassing describes the write by which lastApplied reached an index, or returns "".

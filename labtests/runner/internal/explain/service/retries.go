@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"pontoon.dev/go-shim/trace"
@@ -85,8 +84,8 @@ func (t *test) repeatedRequests(all bool) *finding.Finding {
 		outcome = fmt.Sprintf(". At %s, it got %s", t.When(a.returned), a.outcome())
 	}
 	for _, l := range slices.Backward(t.linesOf(trace.LineGuard)) {
-		if place, _, _ := strings.Cut(l.Stack, " < "); t.byID[l.Call] == k && k.arrived {
-			outcome += fmt.Sprintf(". Just before that reply, at %s, `%s` was %s", place, l.Name, l.Text)
+		if t.byID[l.Call] == k && k.arrived {
+			outcome += fmt.Sprintf(". Just before that reply, at %s, `%s` was %s", phrase.Place(l.Stack), l.Name, l.Text)
 			break
 		}
 	}

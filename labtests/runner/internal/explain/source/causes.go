@@ -50,8 +50,7 @@ func writes(field trace.StateField) func(*trace.Line) bool {
 // and the leader's last change of matchIndex before it.
 func (s *selection) addCommit(step Step, commit int) {
 	s.force(commit)
-	isCommit := writes(trace.StateCommit)
-	first := slices.IndexFunc(s.Lines, func(l trace.Line) bool { return isCommit(&l) && l.Value >= s.Lines[commit].Value })
+	first := s.firstCommit(s.write(commit).Settled().Value)
 	if match := s.lastInStep(step, s.Lines[first].Server, first, writes(trace.StateMatch)); match >= 0 {
 		s.force(match)
 		s.force(first)

@@ -68,7 +68,7 @@ func Delay(t *trace.Trace, at int) (text string) {
 func DeliveredAt(t *trace.Trace, at int) string {
 	for i := range t.Lines {
 		if l := &t.Lines[i]; l.Kind == trace.LineDelivery && l.Before == at && l.Stack != "" {
-			return ", at " + model.Innermost(l)
+			return ", at " + phrase.Place(l.Stack)
 		}
 	}
 	return ""

@@ -10,7 +10,6 @@ import (
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
 	"pontoon.dev/labrun/internal/explain/finding"
-	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
@@ -125,15 +124,15 @@ func locksAt(t *trace.Trace, end int) (f *finding.Finding, stuck bool) {
 		Rule: LockHeld, At: end, Time: first.taken(), Group: first.Group, Suspicion: true, Lines: section,
 	}
 	f.Because = fmt.Sprintf("At %s, %s took a lock at %s, and had not released it when the test failed.",
-		phrase.Clock(first.taken()), subject(t, first.Line), model.Innermost(first.Line))
+		phrase.Clock(first.taken()), subject(t, first.Line), phrase.Place(first.Stack))
 	f.Blocks = first.again != nil || first.Text == trace.HolderEnded
 	if first.kept != nil {
-		f.Because += " It returned without unlocking, at " + model.Innermost(first.kept) + "."
+		f.Because += " It returned without unlocking, at " + phrase.Place(first.kept.Stack) + "."
 	} else if first.again == nil && first.Name != "" {
 		f.Because += fmt.Sprintf(" At %s, its holder was at %s (%s).", phrase.Clock(first.At), first.Name, first.Text)
 	}
 	if first.again != nil {
-		f.Because += " The same goroutine locked it a second time, at " + model.Innermost(first.again) + "."
+		f.Because += " The same goroutine locked it a second time, at " + phrase.Place(first.again.Stack) + "."
 	}
 	for at, e := range t.Events[:end] {
 		if e.At <= first.taken() && first.Server != trace.None && decode.Owner(&e) == first.Server && e.Group == first.Group {

@@ -8,6 +8,7 @@ import (
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/model"
+	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
 // Place is the line at which a fault showed. The bug itself may be in an earlier line.
@@ -19,6 +20,8 @@ type Place struct {
 	Subject string
 	// Undelivered is true if the fault is that committed entries stay off applyCh, whichever line committed them.
 	Undelivered bool
+	// IsCause is true if Action says why the fault happened, so that even the shortest report needs it.
+	IsCause bool
 }
 
 // String returns a sentence about the place.
@@ -26,7 +29,7 @@ func (p Place) String() string {
 	if p.Subject == "" {
 		return p.Stack + " " + p.Action + "."
 	}
-	return fmt.Sprintf("At %s, %s %s.", model.Innermost(&trace.Line{Stack: p.Stack}), p.Subject, p.Action)
+	return fmt.Sprintf("At %s, %s %s.", phrase.Place(p.Stack), p.Subject, p.Action)
 }
 
 // Line returns the innermost line, such as "raft.go:80", or "".
@@ -42,6 +45,8 @@ func (p Place) doing(action string) Place {
 	return p
 }
 
+func cause(stack, action string) Place { return Place{Stack: stack, Action: action, IsCause: true} }
+
 func (p Place) and(clause string) Place { return p.doing(p.Action + clause) }
 
 // PlaceOf returns the line that ended a scenario's process, sent its offending message, or blocks the holder of a
@@ -54,10 +59,10 @@ func PlaceOf(t *trace.Trace, at int, step Step) Place {
 	if i := s.offendingLine(at, step); i >= 0 {
 		offence := Place{Stack: t.Lines[i].Stack}
 		if snapshot := s.overtakingLine(at, step); snapshot >= 0 {
-			return offence.doing("sends it on applyCh, after " + model.Innermost(&t.Lines[snapshot]) + " sent the snapshot")
+			return offence.doing("sends it on applyCh, after " + phrase.Place(t.Lines[snapshot].Stack) + " sent the snapshot")
 		}
 		if step.Delivered {
-			return offence.doing("sends it on applyCh")
+			return cmp.Or(s.rewindPlace(i), offence.doing("sends it on applyCh"))
 		}
 		return offence.doing("sends the request")
 	}
@@ -71,6 +76,50 @@ func PlaceOf(t *trace.Trace, at int, step Step) Place {
 		return Place{}
 	}
 	return s.topicPlace(at, step)
+}
+
+// rewindPlace returns the write that made the line at a position deliver something again, if there is one.
+func (s *selection) rewindPlace(sent int) Place {
+	l := &s.Lines[sent]
+	w := (&model.Run{Recorded: s.recorded}).Rewind(model.Step{Pos: l.Before, Event: &s.Events[l.Before]})
+	if w == nil || w.Stack == "" {
+		return Place{}
+	}
+	return cause(w.Stack, fmt.Sprintf("lowers %s from %s to %s, before %s sends it on applyCh",
+		w.Name, w.Replaced().Text, w.Text, phrase.Lines(l.Stack)))
+}
+
+// AfterStrayIndex adds to the place of a crash the write that had put one of the server's indexes outside its log.
+func (p Place) AfterStrayIndex(t *trace.Trace) Place {
+	end := model.EndOf(t)
+	if end < 0 || p.IsCause {
+		return p
+	}
+	s, l := newSelection(t), &t.Lines[end]
+	for _, last := range s.stateOf(member{l.Group, l.Server}, l.Before) {
+		if w := s.strayWrite(last, l.Before); w != nil && w.Stack != "" {
+			return cause(p.Stack, fmt.Sprintf("%s, after %s set %s to %s", p.Action, phrase.Lines(w.Stack), w.Name, w.Text))
+		}
+	}
+	return p
+}
+
+// strayWrite returns the write that put a variable outside the log, given its last write before an event, or nil.
+// The end of the log has a margin, because a Raft may count from 0 and may have no dummy entry.
+func (s *selection) strayWrite(last *model.Write, at int) *model.Write {
+	run := &model.Run{Trace: s.Trace, Recorded: s.recorded}
+	isPastEnd := last.Value > 1 && run.LogBelow(last.Server, last.Before, uint64(last.Value-1))
+	snapshot, fall := s.value(last.Server, trace.StateSnapshot, at), last.Find((*model.Write).Fell)
+	switch {
+	case isPastEnd && (last.Field == trace.StateNext || last.Field == trace.StateCommit):
+		return last
+	case fall == nil || model.Compacts.MatchString(fall.Stack): // a Raft may count from its snapshot
+	case last.Field == trace.StateNext && last.Value < 1:
+		return fall
+	case last.Field == trace.StateApplied && snapshot != nil && max(last.Value-1, fall.Value) < snapshot.Value:
+		return fall
+	}
+	return nil
 }
 
 // stuckHold returns the oldest hold of a lock that explains a call which did not return or a stall, or nil.
@@ -88,7 +137,7 @@ func (s *selection) blockedCall(step Step) Place {
 	for _, l := range slices.Backward(s.Lines) {
 		inCall := l.Name == step.Method || strings.HasSuffix(l.Stack, " "+step.Method) // the reader of applyCh has no Name
 		if l.Kind == trace.LinePending && step.names(l.Server) && inCall {
-			return Place{Stack: l.Stack, Action: describeWait(l.Text)}
+			return cause(l.Stack, describeWait(l.Text))
 		}
 	}
 	return Place{}
@@ -101,16 +150,18 @@ func (h *hold) blocksRaft() bool {
 
 // place returns the line that keeps a goroutine from releasing its lock.
 func (h *hold) place() Place {
-	taken := "the lock that it took at " + Place{Stack: h.Stack}.Line()
+	taken := func(stack string) string { // without the callers that have just been named
+		return "the lock that it took at " + strings.TrimSuffix(phrase.Lines(h.Stack), phrase.Callers(stack))
+	}
 	switch {
 	case h.kept != nil:
-		return Place{Stack: h.kept.Stack, Action: "returns without releasing " + taken}
+		return cause(h.kept.Stack, "returns without releasing "+taken(h.kept.Stack))
 	case h.again != nil:
-		return Place{Stack: h.again.Stack, Action: "waits for " + taken}
+		return cause(h.again.Stack, "waits for "+taken(h.again.Stack))
 	case h.Name == "":
-		return Place{Stack: h.Stack, Action: "takes a lock that was not released"}
+		return cause(h.Stack, "takes a lock that was not released")
 	}
-	return Place{Stack: h.Name, Action: describeWait(h.Text) + ", and holds " + taken}
+	return cause(h.Name, describeWait(h.Text)+", and holds "+taken(h.Name))
 }
 
 func describeWait(state string) string { return cmp.Or(blockedStates[state], "is blocked ("+state+")") }

@@ -37,7 +37,11 @@ func (s *selection) topicPlace(at int, step Step) Place {
 	if len(step.Servers) == 0 && step.Topic != OfRequest {
 		return Place{}
 	}
-	return s.placeAt(s.topicLine(at, step))
+	i := s.topicLine(at, step)
+	if step.Topic == OfVote && s.crashesBeforeSave(i, at) {
+		return s.placeAt(i).and(", and crashes before it saves that")
+	}
+	return s.placeAt(i)
 }
 
 func (s *selection) topicLine(at int, step Step) int {
@@ -134,12 +138,44 @@ func (s *selection) voteLine(at int) int {
 		key := ballot{l.Server, s.termAfter(i)}
 		switch candidate, hasVoted := first[key]; {
 		case hasVoted && candidate != l.Value && s.grantsVote(i):
-			return lost[vote{l.Server, candidate}]
+			return s.lossOfVote(lost[vote{l.Server, candidate}], at)
 		case !hasVoted && l.Kind == trace.LineWrite && l.Value >= 0:
 			first[key] = l.Value
 		}
 	}
 	return s.lastLine(at, s.grantsVote)
+}
+
+// lossOfVote returns the line behind a lost vote, given the first line with another value. If that follows a restart, it
+// is the line that cast the vote if no save followed, and otherwise the one that decided the value after Make.
+func (s *selection) lossOfVote(changed, at int) int {
+	l, w := &s.Lines[changed], s.write(changed)
+	if w == nil || w.Old != nil {
+		return changed
+	}
+	started, _ := s.recorded.Started(l.Group, l.Server, l.Before)
+	if vote := s.value(l.Server, trace.StateVote, started); vote != nil && s.crashesBeforeSave(vote.Pos, at) {
+		return vote.Pos
+	}
+	return w.Settled().Pos
+}
+
+// crashesBeforeSave reports whether a line is a write whose server was killed before its next save, and before an event.
+func (s *selection) crashesBeforeSave(i, at int) bool {
+	if i < 0 || s.Lines[i].Stack == "" {
+		return false
+	}
+	l := &s.Lines[i]
+	started, _ := s.recorded.Started(l.Group, l.Server, l.Before)
+	if started < 0 || (l.Call == 0 && s.Events[started].At == l.At) {
+		return false // it may only restore a saved value
+	}
+	for _, e := range s.Events[l.Before:at] {
+		if e.Server == l.Server && (e.Kind == trace.Save || e.Kind == trace.Kill) {
+			return e.Kind == trace.Kill
+		}
+	}
+	return false
 }
 
 // termAfter returns the term of a line's server at the end of that instant, because a Raft may set its vote first.
@@ -156,10 +192,23 @@ func (s *selection) termAfter(i int) int64 {
 // commitLine returns the first line that committed the step's index, or else the first server's last commit.
 func (s *selection) commitLine(at int, step Step) int {
 	isCommit := writes(trace.StateCommit)
-	first := slices.IndexFunc(s.Lines, func(l trace.Line) bool {
-		return isCommit(&l) && l.Before <= at && step.Index > 0 && l.Value >= int64(step.Index)
-	})
-	return firstFound(first, s.lastLine(at, func(i int) bool { return isCommit(&s.Lines[i]) && s.Lines[i].Server == step.Servers[0] }))
+	if first := s.firstCommit(int64(step.Index)); step.Index > 0 && first >= 0 && s.Lines[first].Before <= at {
+		return first
+	}
+	return s.lastLine(at, func(i int) bool { return isCommit(&s.Lines[i]) && s.Lines[i].Server == step.Servers[0] })
+}
+
+// firstCommit returns the position of the first write that left a server's commitIndex at an index or above, or -1.
+func (s *selection) firstCommit(index int64) int {
+	for i := range s.Lines {
+		if !s.sets(trace.StateCommit)(i) {
+			continue
+		}
+		if w := s.write(i).Settled(); w.Value >= index {
+			return w.Pos
+		}
+	}
+	return -1
 }
 
 // saveLine returns the last save of the server that crashed last before its crash, or else the first server's.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"pontoon.dev/go-shim/lab/clock/protocol"
+	"pontoon.dev/labrun/internal/explain/phrase"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -54,9 +55,7 @@ var (
 	goroutineLine = regexp.MustCompile(`^goroutine \d+.* \[([^\],]+).*\]:$`)
 	placeLine     = regexp.MustCompile(`^\s+(/?\S.*\.go):(\d+)(?: \+0x.*)?$`)
 	wrappedMethod = regexp.MustCompile(`\)\.(Start|GetState|Snapshot|CondInstallSnapshot|Kill)$`)
-	// harnessGroup matches a group of goroutines that wait in the course's own files.
-	harnessGroup = regexp.MustCompile(` at (labrpc|tester1|kvtest1|sockrpc|demux|main)/|/(config|test|proxy|\w*_test)\.go:| at (raft1|rsm)/server\.go:`)
-	arguments    = regexp.MustCompile(`\([^()]*\)$`)
+	arguments     = regexp.MustCompile(`\([^()]*\)$`)
 )
 
 func parseDump(lines []string, goRoot string) *dump {
@@ -187,18 +186,13 @@ func (d *dump) lockWaits() (waits []Frame) {
 	return waits
 }
 
-// at is where a panic belongs, "" if that is not known. Who calls panic may do so in a
-// function for it, or in a logger: the Raft's line is the one that called that.
+// at returns the line of a panic with its callers, or "" if that is not known.
 func (d *dump) at() string {
 	if len(d.goroutines) == 0 || len(d.goroutines[0].frames) == 0 {
 		return ""
 	}
 	frames := d.goroutines[0].frames
-	isMethod := func(f Frame) bool { return strings.HasPrefix(f.Function, "(*Raft).") }
-	if i := slices.IndexFunc(frames, isMethod); i > 0 && !strings.HasPrefix(d.title, "panic: runtime error") {
-		frames = frames[i:]
-	}
-	return " at " + frames[0].Place
+	return " at " + frames[0].Place + phrase.Callers(phrase.Stack(frames))
 }
 
 // loop returns where a loop never waits, of a dump in which goroutines stand several
@@ -276,7 +270,7 @@ func rank(group string) int {
 	switch {
 	case strings.HasPrefix(group, "sync.") && strings.Contains(group, "Lock"):
 		return 0
-	case harnessGroup.MatchString(group):
+	case phrase.InHarness.MatchString(group):
 		return 3
 	case strings.Contains(group, "(*Raft).") && (strings.HasPrefix(group, "chan ") || strings.HasPrefix(group, "select")):
 		return 1

@@ -39,9 +39,10 @@ const (
 )
 
 var (
-	logLine  = regexp.MustCompile(`^ {4,}\w[\w.-]*\.go:\d+: `)
-	raceLine = regexp.MustCompile(`^ {4,}testing\.go:\d+: race detected`)
-	stamp    = regexp.MustCompile(`^\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(\.\d+)? `)
+	logLine   = regexp.MustCompile(`^ {4,}\w[\w.-]*\.go:\d+: `)
+	raceLine  = regexp.MustCompile(`^ {4,}testing\.go:\d+: race detected`)
+	usageLine = regexp.MustCompile(`^Usage( of \S+)?:$`)
+	stamp     = regexp.MustCompile(`^\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(\.\d+)? `)
 )
 
 // sorted is a failed test's output, taken apart.
@@ -105,6 +106,9 @@ func sortLines(output []byte) *sorted {
 	}
 	if inRace {
 		s.races = append(s.races, parseRace(block))
+	}
+	if usage := slices.IndexFunc(s.plain, usageLine.MatchString); usage > 0 && s.title == "" {
+		s.plain = s.plain[:usage] // package flag prints its error first
 	}
 	return s
 }

@@ -119,15 +119,20 @@ func TestFold(t *testing.T) {
 		},
 		"panic": {
 			output: panicked, reason: "the process exited before the test finished: exit status 2",
-			text: "panic: runtime error: index out of range at raft/raft.go:311", folded: 20,
+			text: "panic: runtime error: index out of range at raft/raft.go:311 < append.go:45", folded: 20,
 			lines: "Test (2B): basic agreement ...\npanic: runtime error: index out of range [7] with length 3 [recovered]\n" +
 				"\tpanic: runtime error: index out of range [7] with length 3\ngoroutine 41 [running]:\n" +
 				"    raft/raft.go:311  (*Raft).advance\n    raft/append.go:45  (*Raft).AppendEntries",
 		},
+		"an error before a usage text": {
+			output: "invalid value \"x\" for flag -n\nUsage of /tmp/raft.test:\n  -n int\n    \tservers\n",
+			reason: "the process exited before the test finished: exit status 2",
+			text:   `invalid value "x" for flag -n`, lines: `invalid value "x" for flag -n`, folded: 3,
+		},
 		"panic in a logger": {
 			output: "panic: lost\n\ngoroutine 4 [running]:\nlog.Panicf({0x1, 0x2})\n\t/usr/lib/go/src/log/log.go:439 +0x1\n" +
 				"6.5840/raft.check(...)\n\t/home/me/src/raft/util.go:9\n6.5840/raft.(*Raft).advance(0x1)\n\t/home/me/src/raft/raft.go:311 +0x25\n",
-			text: "panic: lost at raft/raft.go:311", folded: 5,
+			text: "panic: lost at raft/util.go:9 < raft.go:311", folded: 5,
 			lines: "panic: lost\ngoroutine 4 [running]:\n    raft/util.go:9  check\n    raft/raft.go:311  (*Raft).advance",
 		},
 		"race": {
