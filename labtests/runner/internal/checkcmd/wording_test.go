@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pontoon.dev/go-shim/lab/conformance/rig"
+
+	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
 func reportOf(t *testing.T, bug, scenario string) *Report {
@@ -62,7 +64,7 @@ func TestReportWording(t *testing.T) {
 		{"no bare duration", "timer-resets-end", "idle-leader", `saw: S\d had left term`},
 		{"heartbeat interval", "timer-resets-end", "idle-leader", `Summary.* heartbeats were up to 1\d\dms apart`},
 		{"overtaken command", "snapshot-overtakes", "behind-commands", `after the snapshot up to index 8\. where: .* violates: apply-in-order`},
-		{"snapshot's line", "snapshot-overtakes", "behind-commands", `Summary.* on applyCh, after bugs.go:\d+ deliver sent the snapshot`},
+		{"snapshot's line", "snapshot-overtakes", "behind-commands", `Summary.* on applyCh, after bugs.go:\d+ deliver < go at snapshot.go:\d+ sent the snapshot`},
 		{"delays", "start-index-after-unlock", "concurrent-starts", `A correct Raft tolerates`},
 		{"guide to terms", "candidate-stays", "candidate-meets-leader", `read: labrun guide isolated-server`},
 		{"guide to snapshots", "install-keeps-conflicting", "after-conflicting", `read: labrun guide snapshot-meets-append`},
@@ -98,7 +100,7 @@ func TestAdviceIsTheWholeObservation(t *testing.T) {
 	} {
 		report := reportOf(t, bug, scenario)
 		_, summary, _ := strings.Cut(printed(report), "Summary.")
-		if f := report.Advice[0]; !strings.Contains(summary, "Advice: "+f.Line+": "+f.Seen) || f.Line == "" {
+		if f := report.Advice[0]; !strings.Contains(summary, "Advice: "+phrase.Lines(f.place.Stack)+": "+f.Seen) || f.Line == "" {
 			t.Errorf("%s: %s", bug, summary)
 		}
 	}

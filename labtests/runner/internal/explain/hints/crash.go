@@ -248,7 +248,8 @@ func isPastHeartbeat(c *model.Cluster, last model.Action) bool {
 	if !last.GetsReply() || !k.Is(trace.AppendEntries) || k.Reply == nil {
 		return false
 	}
-	return k.Request.Entries == 0 && k.Reply.OK && c.BeforeFailure(last.Pos) > model.Instant
+	end := c.Culprit()
+	return k.Request.Entries == 0 && k.Reply.OK && end != nil && end.At-last.At > model.Instant
 }
 
 func describeAction(c *model.Cluster, last model.Action) string {
