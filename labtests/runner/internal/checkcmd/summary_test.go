@@ -93,9 +93,9 @@ func TestSummaryNamesTheLine(t *testing.T) {
 		{"commits-old-term", "figure-8", `At append.go:\d+ advanceCommit < [^,]*, S\d sets commitIndex from 1 to 2`},
 		{"always-truncates", "^outdated-append$", `At append.go:\d+ AppendEntries, S\d sets len\(log\) from \d to`},
 		// An effect is traced to the write before it.
-		{"lowers-commit", "^outdated-append$", `append.go:\d+ AppendEntries lowers commitIndex from \d to \d, before raft.go:\d+ sends it`},
-		{"lowers-applied", "^outdated-append$", `append.go:\d+ AppendEntries lowers lastApplied from \d to \d, before raft.go:\d+ sends it`},
-		{"lowers-applied", "outdated-append-after-snapshot", `applier panics, after append.go:\d+ set lastApplied to \d`},
+		{"lowers-commit", "^outdated-append$", `applier sends it on applyCh, after append.go:\d+ AppendEntries lowered commitIndex from \d to \d`},
+		{"lowers-applied", "^outdated-append$", `applier sends it on applyCh, after append.go:\d+ AppendEntries lowered lastApplied from \d to \d`},
+		{"lowers-applied", "outdated-append-after-snapshot", `applier panics, after append.go:\d+ AppendEntries set lastApplied to \d`},
 		{"sets-vote-later+vote-not-saved", "^voter-restarts$", `RequestVote, S\d sets votedFor from -1 to \d, and crashes before it saves`},
 		// A stall names the first stage that did not complete.
 		{"term-or-index-lower", "candidate-newer-log", `None of them leads. At election.go:\d+ RequestVote, S\d rejects .* lastLogIndex 2`},
@@ -131,7 +131,7 @@ func TestZeroValueOfANewStructIsNotReported(t *testing.T) {
 func TestShortEntryHasTheCauseOrTheCallers(t *testing.T) {
 	for _, c := range []struct{ bug, scenario, want string }{
 		{"start-keeps-lock", "start-on-follower", `did not return within 5s\. raft.go:\d+ returns without releasing the lock`},
-		{"lowers-commit", "^outdated-append$", `on applyCh .*\. append.go:\d+ lowers commitIndex`},
+		{"lowers-commit", "^outdated-append$", `raft.go:\d+ sends it on applyCh, after append.go:\d+ AppendEntries lowered commitIndex`},
 		{"ignores-reply-term", "higher-term-reply", `^bugs.go:\d+ < append.go:\d+: `},
 		{"prev-within-snapshot", "within-snap", `^raft.go:\d+ < append.go:\d+: panic`},
 	} {

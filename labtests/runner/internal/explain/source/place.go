@@ -78,15 +78,15 @@ func PlaceOf(t *trace.Trace, at int, step Step) Place {
 	return s.topicPlace(at, step)
 }
 
-// rewindPlace returns the write that made the line at a position deliver something again, if there is one.
+// rewindPlace returns the line at a position together with the write that made it deliver something again, if there is one.
 func (s *selection) rewindPlace(sent int) Place {
 	l := &s.Lines[sent]
 	w := (&model.Run{Recorded: s.recorded}).Rewind(model.Step{Pos: l.Before, Event: &s.Events[l.Before]})
 	if w == nil || w.Stack == "" {
 		return Place{}
 	}
-	return cause(w.Stack, fmt.Sprintf("lowers %s from %s to %s, before %s sends it on applyCh",
-		w.Name, w.Replaced().Text, w.Text, phrase.Lines(l.Stack)))
+	return cause(l.Stack, fmt.Sprintf("sends it on applyCh, after %s lowered %s from %s to %s",
+		phrase.Place(w.Stack), w.Name, w.Replaced().Text, w.Text))
 }
 
 // AfterStrayIndex adds to the place of a crash the write that had put one of the server's indexes outside its log.
@@ -98,7 +98,7 @@ func (p Place) AfterStrayIndex(t *trace.Trace) Place {
 	s, l := newSelection(t), &t.Lines[end]
 	for _, last := range s.stateOf(member{l.Group, l.Server}, l.Before) {
 		if w := s.strayWrite(last, l.Before); w != nil && w.Stack != "" {
-			return cause(p.Stack, fmt.Sprintf("%s, after %s set %s to %s", p.Action, phrase.Lines(w.Stack), w.Name, w.Text))
+			return cause(p.Stack, fmt.Sprintf("%s, after %s set %s to %s", p.Action, phrase.Place(w.Stack), w.Name, w.Text))
 		}
 	}
 	return p
