@@ -174,3 +174,21 @@ func TestShutdownAfterATransferFinishesTheCommittedCommands(t *testing.T) {
 		wait()
 	})
 }
+
+func TestShutdownOfAFollowerGivesASlowFSMOneTimeout(t *testing.T) {
+	runBurst(t, 3, fastDisk, shortTimeouts, func(c *burst) {
+		id := c.follower()
+		c.fsms[id].applyTime.Store(int64(50 * time.Millisecond))
+		wait := concurrently(100, func(i int) error {
+			_, err := c.Nodes[id].Propose(c.Context(), numbered(i, 16*kib))
+			return err
+		})
+		time.Sleep(stopTimeout / 2) // all are committed
+		began := time.Now()
+		c.expectSuccess([]error{c.Nodes[id].Shutdown(c.Context())})
+		if took := time.Since(began); took > 2*stopTimeout {
+			c.Errorf("Shutdown took %v", took)
+		}
+		wait()
+	})
+}

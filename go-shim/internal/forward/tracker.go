@@ -81,6 +81,17 @@ var seed = maphash.MakeSeed()
 // Len returns the number of waiting calls.
 func (t *Tracker) Len() int { return int(t.count.Load()) }
 
+// LenAfter returns the number of waiting calls whose entry follows index, or is not known yet.
+func (t *Tracker) LenAfter(index uint64) int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	count := t.Len()
+	for e := t.placed.Front(); e != nil && e.Value.(*Call).Index <= index; e = e.Next() {
+		count--
+	}
+	return count
+}
+
 // Bytes returns the size of the waiting calls' commands.
 func (t *Tracker) Bytes() uint64 {
 	t.mu.Lock()
