@@ -291,6 +291,19 @@ func TestServerWhoseLogVanishesBeforeANewSegmentGivesABackup(t *testing.T) {
 	}
 }
 
+func TestBackupDoesNotWaitForEntriesThatTheServerCannotSave(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		server := s.servers["a"]
+		s.wipe("a")
+		_, _, err := server.Start(bytes.Repeat([]byte("x"), 16<<20)) // it needs a new segment, and the others commit it
+		s.must(err)
+		time.Sleep(10 * time.Second)
+		s.crash("bc")
+		s.expectBackup("a")
+	})
+}
+
 // countedList counts its snapshots, each of which takes a second.
 type countedList struct {
 	list
