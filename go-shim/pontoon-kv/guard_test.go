@@ -187,11 +187,11 @@ func TestFirstBootstrapWorksBehindProxiesWithoutProbe(t *testing.T) {
 }
 
 func TestCheckWithholdsAPasswordThatCannotHelp(t *testing.T) {
-	for _, reply := range []string{"$2\r\nhi\r\n", "SSH-2.0-server\r\n"} {
+	for _, reply := range []string{"$2\r\nhi\r\n", "SSH-2.0-server\r\n", ""} {
 		var hasLearned atomic.Bool
 		at := startProgram(t, func(command string) (string, bool) {
 			hasLearned.CompareAndSwap(false, strings.Contains(command, "sesame"))
-			return reply, true
+			return reply, reply != ""
 		})
 		if clusterAt(at, access{password: "sesame"}, timeout); hasLearned.Load() {
 			t.Errorf("a program that replies %q has the password", reply)

@@ -157,8 +157,8 @@ func callOnce(at string, a access, limit time.Duration, args ...string) (string,
 }
 
 // callUnrecognized is callOnce for a check that looks for a running cluster. It skips recognize, because a proxy that
-// rejects PROBE can hide a cluster, and missing one can lose writes. The command must change nothing. Only a second
-// attempt has the password, and a program that does not speak RESP gets none.
+// rejects PROBE can hide a cluster, and missing one can lose writes. The command must change nothing. Only a program
+// that has rejected it in RESP gets the password.
 func callUnrecognized(at string, a access, limit time.Duration, args ...string) (string, error) {
 	attempt := func(withPassword bool) (string, error) {
 		conn, err := openRemote(limit, at, a.tls)
@@ -174,10 +174,14 @@ func callUnrecognized(at string, a access, limit time.Duration, args ...string) 
 		return conn.call(limit, args...)
 	}
 	reply, err := attempt(false)
-	if err == nil || isDialError(err) || errors.Is(err, resp.ErrInvalid) {
-		return reply, err
+	mayBeStarting := err != nil && !isRejection(err) && !isDialError(err) && !errors.Is(err, resp.ErrInvalid)
+	if mayBeStarting {
+		reply, err = attempt(false)
 	}
-	return attempt(a.password != "") // also without a password, because a server that is starting replies late
+	if isRejection(err) && a.password != "" {
+		return attempt(true)
+	}
+	return reply, err
 }
 
 // isRejection reports whether an error is the reply of a server.
