@@ -13,6 +13,7 @@ import (
 
 	"pontoon.dev/labrun/internal/diagnose"
 	"pontoon.dev/labrun/internal/explain"
+	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/source"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/tracefile"
@@ -153,7 +154,7 @@ func (f *Finding) readLines(events int) (*trace.Trace, explain.Finding, error) {
 		step.From = min(step.From, recorded.Events[sent].At)
 	}
 	f.locate(source.PlaceOf(recorded, at, step))
-	if f.crashed() {
+	if f.crashed() && !model.IsNil.MatchString(f.fault.Text) { // an accessor may panic with any text of its own
 		f.place = f.place.AfterStrayIndex(recorded)
 	}
 	rule := cmp.Or(f.Violated, ruleRecord(f.shown.scenario.Rule))

@@ -85,7 +85,7 @@ func (c *Cluster) IsRecent(e Step) bool {
 var (
 	OutOfRange = regexp.MustCompile(`out of range|out of bounds`)
 	IsNil      = regexp.MustCompile(`nil pointer|nil map`)
-	inService  = regexp.MustCompile(` at (kv|shard|lock|rsm)[\w.-]*/[\w.-]+\.go:\d+$`) // the labs' names; a Raft's directory may have any other
+	inService  = regexp.MustCompile(` at (kv|shard|lock|rsm)[\w.-]*/[\w.-]+\.go:\d+( < \S+)*$`) // the labs' names; a Raft's directory may have any other
 )
 
 // Ending is how a failed test ended.

@@ -39,7 +39,7 @@ func (s *selection) topicPlace(at int, step Step) Place {
 	}
 	i := s.topicLine(at, step)
 	if step.Topic == OfVote && s.crashesBeforeSave(i, at) {
-		return s.placeAt(i).and(", and crashes before it saves that")
+		return s.placeAt(i).and(", and crashes before it saves again")
 	}
 	return s.placeAt(i)
 }
