@@ -8,8 +8,6 @@ import (
 	"syscall"
 	"testing"
 	"unsafe"
-
-	"pontoon.dev/go-shim/internal/atomicfile"
 )
 
 // dropChown takes CAP_CHOWN away from the calling goroutine. Its thread exits with it.
@@ -39,11 +37,11 @@ func TestRootWithoutChownCreatesFilesButReplacesNone(t *testing.T) {
 	dropChown(t)
 
 	nested := filepath.Join(dir, "a", "b")
-	err := errors.Join(MkdirAll(nested), atomicfile.Write(filepath.Join(dir, "new"), nil, Prepare), Inherit(filepath.Dir(nested)))
+	err := errors.Join(MkdirAll(nested), writeFile(filepath.Join(dir, "new"), nil), Inherit(filepath.Dir(nested)))
 	if err != nil {
 		t.Errorf("new files: %v", err)
 	}
-	err = atomicfile.Write(key, []byte("new"), Prepare)
+	err = writeFile(key, []byte("new"))
 	if content, _ := os.ReadFile(key); !errors.Is(err, syscall.EPERM) || string(content) != "old" {
 		t.Errorf("the owner's file has %q after the error %v", content, err)
 	}

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"pontoon.dev/go-shim/internal/atomicfile"
 	"pontoon.dev/go-shim/internal/simdisk"
 )
 
@@ -15,7 +14,7 @@ func TestFileInNewDirectoriesSurvivesAPowerCut(t *testing.T) {
 	root := t.TempDir()
 	path := filepath.Join(root, "a/b/c/file")
 	_, after := simdisk.PowerCuts(root, func() {
-		if err := errors.Join(MkdirAll(filepath.Dir(path)), atomicfile.Write(path, []byte("text"), Prepare)); err != nil {
+		if err := errors.Join(MkdirAll(filepath.Dir(path)), writeFile(path, []byte("text"))); err != nil {
 			t.Fatal(err)
 		}
 	})
