@@ -14,7 +14,6 @@ import (
 
 	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/raft"
-	"pontoon.dev/go-shim/storage"
 	"pontoon.dev/go-shim/transport"
 )
 
@@ -105,7 +104,8 @@ func tryStart(dir datadir.Dir) error {
 	if err := o.check(); err != nil {
 		return err
 	}
-	disk, err := storage.Open(dir.Log())
+	o.opened = dir.Pin()
+	disk, err := o.opened.OpenLog()
 	if err != nil {
 		return err
 	}
