@@ -105,7 +105,12 @@ func TestCallAtTheLogLimitEndsWithBothErrors(t *testing.T) {
 
 // The waiting commands are together far larger than the backlog and the log.
 func TestWaitingCallsHoldNoCopiesAndAllSucceed(t *testing.T) {
-	runBulk(t, bulkOptions{configure: withSmallLog}, func(c *bulk) {
+	configure := func(config *raft.Config) {
+		withSmallLog(config)
+		// Otherwise a follower that is one entry behind at a compaction gets a snapshot, and its calls ErrOvertaken.
+		config.LogTailBytes = 128 << 10
+	}
+	runBulk(t, bulkOptions{configure: configure}, func(c *bulk) {
 		leader, follower, _ := c.roles()
 		c.slowSnapshots(20 * time.Second)
 		c.fillLog(leader)
