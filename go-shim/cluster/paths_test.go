@@ -304,6 +304,29 @@ func TestBackupDoesNotWaitForEntriesThatTheServerCannotSave(t *testing.T) {
 	})
 }
 
+func TestBackupOfAServerWhoseSaveWaitsIsNotStale(t *testing.T) {
+	for _, host := range []string{"a", "b"} { // the leader, and a follower
+		run(t, "abc", func(s *site) {
+			s.create("abc")
+			server, leader := s.servers[host], s.servers["a"]
+			s.must(os.Rename(s.dir(host), s.dir("moved")))
+			_, _, err := leader.Start(bytes.Repeat([]byte("x"), 16<<20)) // it needs a new segment
+			s.must(err)
+			for range 200 {
+				time.Sleep(50 * time.Millisecond)
+				if health := server.Health(); strings.Contains(fmt.Sprint(health), "ulimit") {
+					s.Errorf("server %s gives the advice for another cause: %v", host, health)
+					break
+				}
+			}
+			time.Sleep(10 * time.Second)
+			s.write("c")
+			_, err = server.Backup(s.ctx(), io.Discard)
+			s.is(err, raft.ErrStorage, "back up")
+		})
+	}
+}
+
 // countedList counts its snapshots, each of which takes a second.
 type countedList struct {
 	list

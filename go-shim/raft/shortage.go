@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"errors"
 	"fmt"
 
 	"pontoon.dev/go-shim/internal/descriptors"
@@ -20,9 +21,12 @@ func (n *Node) makeWaiters() {
 
 // stalledSave returns the fault of a Save that waits for a descriptor or takes too long, or nil.
 func (r *replica) stalledSave() error {
-	if cause := r.writer.descriptors.Shortage(); cause != nil && r.disk.lost != nil {
+	switch cause := r.writer.descriptors.Shortage(); {
+	case cause != nil && r.disk.lost != nil:
 		return nil // a new segment waits for the log's files, whose loss is reported
-	} else if cause != nil {
+	case errors.Is(cause, descriptors.ErrDisplaced): // the next check of the disk reports the loss
+		return fmt.Errorf("%w: %w", ErrDiskHangs, cause)
+	case cause != nil:
 		return fmt.Errorf("%w: %w: %s", ErrDiskHangs, cause, shortageAdvice)
 	}
 	if saving := r.savingFor(); saving > r.electionTimeout {

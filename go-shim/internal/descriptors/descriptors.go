@@ -20,6 +20,9 @@ const pauseMin, pauseMax = 10 * time.Millisecond, 200 * time.Millisecond
 // ErrShortage marks a lack of descriptors that has no errno, because the library has reported it.
 var ErrShortage = errors.New("no file descriptor is free")
 
+// ErrDisplaced is in addition to ErrShortage if a save waits for the log's files instead, which were moved or replaced.
+var ErrDisplaced = errors.New("the log's files are not in their place")
+
 // IsShortage reports whether err is a lack of descriptors, in the process or in the whole system.
 func IsShortage(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, ErrShortage)
