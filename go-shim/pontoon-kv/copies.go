@@ -69,8 +69,9 @@ func (s *server) findOriginal(o *options, old raft.Member) (stillRuns, runsTwice
 		return false, false
 	}
 	info, err := callUnrecognized(at, s.access, probeTimeout, "INFO")
-	if probeErr != nil && isPasswordError(err) {
-		return true, false // the original behind a proxy, or a Redis
+	if probeErr != nil && isPasswordError(err) { // the original behind a proxy, or a Redis, which has no port for servers
+		servers := address.Servers(old.Address)
+		return servers != address.Servers(o.address) && isListening(servers), false
 	}
 	hasOtherPassword := probeErr == nil && isRejection(err)
 	stillRuns = hasOtherPassword || strings.Contains(info, fmt.Sprintf("pontoon_id:%d\r", old.ID)) && !strings.Contains(info, runID)

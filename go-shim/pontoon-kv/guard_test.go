@@ -222,6 +222,47 @@ func TestCopySeesItsOriginalBehindAProxyWithoutProbe(t *testing.T) {
 	}
 }
 
+func TestRedisWithAPasswordIsNotTheOriginalOfAMovedServer(t *testing.T) {
+	redis := startProgram(t, replying(map[string]string{"": "-NOAUTH Authentication required.", "PROBE": "-ERR unknown command"}))
+	own := startProgram(t, replying(nil))
+	for _, listen := range []string{free(t), own} { // the second server has changed only its address for clients
+		o, old := &options{id: 1, address: address.Join(own, free(t))}, raft.Member{ID: 1, Address: address.Join(listen, redis)}
+		if stillRuns, _ := newLoneServer(t, "").findOriginal(o, old); stillRuns {
+			t.Errorf("the server that was at %s seems to run", old.Address)
+		}
+	}
+}
+
+func TestCheckDoesNotQuoteThePassword(t *testing.T) {
+	for _, password := range []string{"sesame", strings.Repeat("sesame", 30)} {
+		at := startProgram(t, func(command string) (string, bool) {
+			return fmt.Sprintf("-ERR unknown command %.128q\r\n", command), true
+		})
+		_, err := callUnrecognized(at, access{password: password}, timeout, "INFO")
+		if !isRejection(err) || strings.Contains(err.Error(), "sesame") {
+			t.Errorf("got %v", err)
+		}
+	}
+}
+
+func TestCheckPassesAProxyThatClosesBeforeALogin(t *testing.T) {
+	var hasLogin atomic.Bool
+	at := startProgram(t, func(command string) (string, bool) {
+		switch {
+		case strings.HasPrefix(command, "PROBE"):
+			return "+1 00000000000000ab 5\r\n", true
+		case strings.HasPrefix(command, "AUTH"):
+			hasLogin.Store(true)
+		case !hasLogin.Load():
+			return "", false
+		}
+		return "+OK\r\n", true
+	})
+	if _, err := callUnrecognized(at, access{password: "sesame"}, timeout, "INFO"); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestSendNamesProbeIfAProxyDoesNotPassItOn(t *testing.T) {
 	server := alone(t, "")
 	for name, f := range filters {

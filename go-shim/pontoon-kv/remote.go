@@ -168,20 +168,32 @@ func callUnrecognized(at string, a access, limit time.Duration, args ...string) 
 		defer conn.Close()
 		if withPassword {
 			if err := conn.login(limit, a); err != nil {
-				return "", err
+				return "", a.withoutPassword(err)
 			}
 		}
 		return conn.call(limit, args...)
 	}
 	reply, err := attempt(false)
-	mayBeStarting := err != nil && !isRejection(err) && !isDialError(err) && !errors.Is(err, resp.ErrInvalid)
-	if mayBeStarting {
-		reply, err = attempt(false)
-	}
-	if isRejection(err) && a.password != "" {
+	switch {
+	case isRejection(err) && a.password != "":
 		return attempt(true)
+	case err == nil, isRejection(err), isDialError(err), errors.Is(err, resp.ErrInvalid):
+		return reply, err
 	}
-	return reply, err
+	// The server may be starting, or its proxy may close a connection that has not authenticated.
+	if reply, retryErr := callOnce(at, a, limit, args...); retryErr == nil || isRejection(retryErr) {
+		return reply, retryErr
+	}
+	return "", err
+}
+
+// withoutPassword reduces a rejection to its code if it quotes the password, as Redis does for an unknown AUTH.
+func (a access) withoutPassword(err error) error {
+	start := a.password[:min(len(a.password), 16)] // Redis shortens a long one
+	if code, text, _ := strings.Cut(rejectionIn(err), " "); strings.Contains(text, start) {
+		return resp.Error(code + " in reply to AUTH")
+	}
+	return err
 }
 
 // isRejection reports whether an error is the reply of a server.
