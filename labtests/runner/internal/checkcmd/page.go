@@ -154,7 +154,7 @@ func (f *Finding) readLines(events int) (*trace.Trace, explain.Finding, error) {
 		step.From = min(step.From, recorded.Events[sent].At)
 	}
 	f.locate(source.PlaceOf(recorded, at, step))
-	if f.crashed() && !model.IsNil.MatchString(f.fault.Text) { // an accessor may panic with any text of its own
+	if f.crashed() && model.MayBeAboutAnIndex(f.fault.Text) {
 		f.place = f.place.AfterStrayIndex(recorded)
 	}
 	rule := cmp.Or(f.Violated, ruleRecord(f.shown.scenario.Rule))

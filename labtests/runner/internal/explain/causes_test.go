@@ -132,7 +132,8 @@ func TestOutputIsParsed(t *testing.T) {
 		"created by 6.5840/kvraft.spawn in goroutine 1\n\t/lab/src/kvraft/test_test.go:3 +0x1\n"
 	seeded := "  0.420000 " + strings.ReplaceAll(printed, "\n", "\n  0.420000 ")
 	want := []decode.Frame{{Function: "(*Clerk).Get", Place: "kvraft/client.go:9"}, {Function: "TestBasic.func1", Place: "kvraft/test_test.go:5"}}
-	for _, text := range []string{printed, seeded} {
+	logged := strings.Replace(printed, "6.5840/", "log.Panicf({0x1, 0x2})\n\t/go/src/log/log.go:460 +0x65\n6.5840/", 1)
+	for _, text := range []string{printed, seeded, logged} {
 		o := decode.ParseOutput(text)
 		if g, found := o.Panicking(); !found || o.PanicText != "panic: boom [recovered]" || g.State != "running" || !slices.Equal(g.Frames, want) {
 			t.Errorf("got %+v from\n%s", o, text)

@@ -31,7 +31,7 @@ var (
 	goroutineLine = regexp.MustCompile(`^goroutine \d+ .*?\[([^\],(]+).*\]:$`)
 	placeLine     = regexp.MustCompile(`^\s+(\S.*\.go:\d+)( .*)?$`)
 	testFailure   = regexp.MustCompile(`^(Fatal: | {4,}[\w.-]+\.go:\d+: )`)
-	foreignFrame  = regexp.MustCompile(`^(created by |panic\(|(runtime|testing|sync|time|reflect|internal|pontoon)[./])`)
+	foreignFrame  = regexp.MustCompile(`^(created by |panic\(|(runtime|log|testing|sync|time|reflect|internal|pontoon)[./])`)
 	timeLimit     = regexp.MustCompile(`^panic: (the test has not ended|test timed out) after `)
 	serviceFile   = regexp.MustCompile(`^(kv|shard|lock|rsm)[\w.-]*/`)
 	harnessFile   = regexp.MustCompile(`(/config|[/_]test)\.go:`)

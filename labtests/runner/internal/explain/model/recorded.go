@@ -126,7 +126,9 @@ func (r *Run) Rewind(delivery Step) *Write {
 	}
 	lowersCommit := func(w *Write) bool { return w.Below(index) && w.From.AtLeast(index) }
 	applied := r.Value(delivery.Server, trace.StateApplied, delivery.Pos)
-	fall := applied.Find(func(w *Write) bool { return w.Below(index) && w.Old.AtLeast(index) })
+	fall := applied.Find(func(w *Write) bool { // not one that only undoes an increment of its own critical section
+		return w.Below(index) && w.Old.AtLeast(index) && w.Settled().From.AtLeast(index)
+	})
 	switch {
 	case fall != nil:
 		if commit := r.Value(delivery.Server, trace.StateCommit, fall.Before); lowersCommit(commit) && commit.Value == fall.Value {

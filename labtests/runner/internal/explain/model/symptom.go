@@ -85,6 +85,7 @@ func (c *Cluster) IsRecent(e Step) bool {
 var (
 	OutOfRange = regexp.MustCompile(`out of range|out of bounds`)
 	IsNil      = regexp.MustCompile(`nil pointer|nil map`)
+	ofRuntime  = regexp.MustCompile(`runtime error|fatal error|nil map|(closed|nil) channel|sync: |interface conversion`)
 	inService  = regexp.MustCompile(` at (kv|shard|lock|rsm)[\w.-]*/[\w.-]+\.go:\d+( < \S+)*$`) // the labs' names; a Raft's directory may have any other
 )
 
@@ -143,4 +144,9 @@ func (r *Run) PanicInService() bool {
 	inClerk := r.Clients && strings.HasPrefix(text, "panic: ") && !strings.Contains(text, ".go:")
 	place, _, _ := strings.Cut(r.EndedAt(), " ")
 	return inClerk || strings.Contains(place, "/") || inService.MatchString(text)
+}
+
+// MayBeAboutAnIndex reports whether a wrong index can explain the text of a crash. An accessor may panic with any text of its own.
+func MayBeAboutAnIndex(text string) bool {
+	return OutOfRange.MatchString(text) || !ofRuntime.MatchString(text)
 }

@@ -3,6 +3,7 @@ package phrase
 import (
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -19,7 +20,8 @@ var (
 
 // named returns the frames by which every report names a line. A stack, such as "raft.go:8 setTerm < raft.go:21 Start",
 // does not show whether a function decides or only wraps, sets or indexes, so a line always comes with its callers.
-// A printer and the functions that it calls do not count towards the limit. Recorded stacks are within it already.
+// A printer and the functions that it calls do not count towards the limit, and the first method of Raft is always named.
+// Recorded stacks are within the limit already.
 func named(frames []string) []string {
 	end := namedFrames
 	for i, frame := range frames {
@@ -27,7 +29,8 @@ func named(frames []string) []string {
 			end = i + 1 + namedFrames
 		}
 	}
-	return frames[:min(end, len(frames))]
+	method := slices.IndexFunc(frames, func(frame string) bool { return strings.Contains(frame, " (*Raft).") })
+	return frames[:min(max(end, method+1), len(frames))]
 }
 
 // Stack returns the stack of a goroutine dump in the form of a recorded one, without its callers in the harness.

@@ -23,6 +23,7 @@ func TestStackOfADumpReachesPastHelpers(t *testing.T) {
 		"raft/a.go:1 at,raft/a.go:2 last,raft/b.go:3 send,raft/b.go:4 tick":               "a.go:1 < a.go:2 < b.go:3",
 		"raft/a.go:1 at,raft/a.go:2 last,raft/u.go:3 debugState,raft/b.go:4 tick":         "a.go:1 < a.go:2 < u.go:3 < b.go:4",
 		"raft/u.go:1 (*Logger).Panicf,raft/a.go:2 at,raft/a.go:3 term,raft/b.go:4 tick":   "u.go:1 < a.go:2 < a.go:3 < b.go:4",
+		"raft/e.go:1 check,raft/e.go:2 at,raft/e.go:3 term,raft/b.go:4 (*Raft).Vote":      "e.go:1 < e.go:2 < e.go:3 < b.go:4",
 		"raft/a.go:1 at,raft/b.go:2 Vote,labrpc/labrpc.go:3 dispatch":                     "a.go:1 < b.go:2",
 		"raft/a.go:1 Start,raft/config.go:2 one,raft/test_test.go:3 TestBasic":            "a.go:1",
 		"raft1/a.go:1 Snapshot,raft1/server.go:2 applierSnap":                             "a.go:1",
