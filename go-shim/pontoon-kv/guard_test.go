@@ -245,6 +245,19 @@ func TestCheckDoesNotQuoteThePassword(t *testing.T) {
 	}
 }
 
+func TestCheckAsksAgainWithoutProbeAfterALostConnection(t *testing.T) {
+	var commands atomic.Int32
+	at := startProgram(t, func(command string) (string, bool) {
+		if commands.Add(1) == 1 || command != "INFO" {
+			return "", false
+		}
+		return "+OK\r\n", true
+	})
+	if _, err := callUnrecognized(at, access{password: "sesame"}, timeout, "INFO"); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestCheckPassesAProxyThatClosesBeforeALogin(t *testing.T) {
 	var hasLogin atomic.Bool
 	at := startProgram(t, func(command string) (string, bool) {

@@ -156,10 +156,13 @@ func callOnce(at string, a access, limit time.Duration, args ...string) (string,
 	return conn.call(limit, args...)
 }
 
-// callUnrecognized is callOnce for a check that looks for a running cluster. It skips recognize, because a proxy that
-// rejects PROBE can hide a cluster, and missing one can lose writes. The command must change nothing. Only a program
-// that has rejected it in RESP gets the password.
+// callUnrecognized is callOnce for a check that looks for a running cluster. If that fails, it tries again without
+// recognize, because a proxy that rejects PROBE can hide a cluster, and missing one can lose writes. The command must
+// change nothing. An unrecognized program gets the password only if it has rejected the command in RESP.
 func callUnrecognized(at string, a access, limit time.Duration, args ...string) (string, error) {
+	if reply, err := callOnce(at, a, limit, args...); err == nil || isDialError(err) {
+		return reply, err
+	}
 	attempt := func(withPassword bool) (string, error) {
 		conn, err := openRemote(limit, at, a.tls)
 		if err != nil {
@@ -174,17 +177,10 @@ func callUnrecognized(at string, a access, limit time.Duration, args ...string) 
 		return conn.call(limit, args...)
 	}
 	reply, err := attempt(false)
-	switch {
-	case isRejection(err) && a.password != "":
+	if isRejection(err) && a.password != "" {
 		return attempt(true)
-	case err == nil, isRejection(err), isDialError(err), errors.Is(err, resp.ErrInvalid):
-		return reply, err
 	}
-	// The server may be starting, or its proxy may close a connection that has not authenticated.
-	if reply, retryErr := callOnce(at, a, limit, args...); retryErr == nil || isRejection(retryErr) {
-		return reply, retryErr
-	}
-	return "", err
+	return reply, err
 }
 
 // withoutPassword reduces a rejection to its code if it quotes the password, as Redis does for an unknown AUTH.
