@@ -22,8 +22,12 @@ var resets = flag.Int("resets", 40, "faults in each run of TestHealthyLeaderIsNe
 const failoverRoundTrip = 20 * time.Millisecond
 
 func onSimulatedTCP(t *testing.T, size uint64, config raft.Config, f func(c *resettableCluster)) {
+	onSimulatedLinks(t, size, config, simnet.Link{Delay: failoverRoundTrip / 2}, f)
+}
+
+func onSimulatedLinks(t *testing.T, size uint64, config raft.Config, link simnet.Link, f func(c *resettableCluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		network := simnet.New(func(_, _ string) simnet.Link { return simnet.Link{Delay: failoverRoundTrip / 2} })
+		network := simnet.New(func(_, _ string) simnet.Link { return link })
 		addresses, listeners := map[uint64]string{}, map[uint64]*resettable{}
 		for id := uint64(1); id <= size; id++ {
 			addresses[id] = fmt.Sprintf("host%d:7001", id)

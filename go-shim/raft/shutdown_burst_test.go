@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"pontoon.dev/go-shim/internal/simnet"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 )
@@ -63,6 +64,36 @@ func TestShutdownFailsNoCommandOfABurst(t *testing.T) {
 			})
 		})
 	}
+}
+
+// This needs TCP, because rafttest.Network would queue the heartbeats behind the commands.
+func TestShutdownWaitsForCommandsThatEachOutlastATimeout(t *testing.T) {
+	link := simnet.Link{Delay: time.Millisecond, BytesPerSecond: mib / 4}
+	onSimulatedLinks(t, 3, raft.Config{}, link, func(c *resettableCluster) {
+		leader := c.nodes[c.settle()]
+		wait := concurrently(3, func(i int) error {
+			_, err := leader.Propose(c.Context(), numbered(i, 5*mib/4)) // 5 s
+			return err
+		})
+		synctest.Wait()
+		c.must(leader.Shutdown(c.Context()))
+		c.must(errors.Join(wait()...))
+	})
+}
+
+func TestShutdownGivesUpOnACommandThatOutlastsFourTimeouts(t *testing.T) {
+	link := simnet.Link{Delay: time.Millisecond, BytesPerSecond: mib / 16}
+	onSimulatedLinks(t, 3, raft.Config{}, link, func(c *resettableCluster) {
+		leader := c.nodes[c.settle()]
+		_, _, err := leader.Start(numbered(0, 2*mib)) // 32 s
+		c.must(err)
+		began := time.Now()
+		err = leader.Shutdown(c.Context())
+		// Each voter's transfer and the wait for the FSM take one more timeout of 2 s.
+		if took := time.Since(began); !errors.Is(err, raft.ErrNotTransferred) || took > 15*time.Second {
+			c.Errorf("Shutdown returns %v after %v", err, took)
+		}
+	})
 }
 
 func TestShutdownRejectsTheRestOfABurstBeforeItsDeadline(t *testing.T) {
