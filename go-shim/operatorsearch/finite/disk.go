@@ -64,12 +64,7 @@ func (h *host) replaceDisk() {
 	dir = filepath.Join(dir, "snapshots")
 	d := &disk{Disk: simdisk.New(dir, h.world.capacity()), host: h, dir: dir, log: &storage.Memory{}}
 	d.transfer.host, d.transfer.disk, h.disk = h, d, d
-	unmount, unmountLog := volume.Mount(dir, d), volume.Mount(d.logDir(), d)
-	h.world.watchers.Go(func() {
-		<-h.world.ctx.Done()
-		unmount()
-		unmountLog()
-	})
+	h.world.locked(func() { h.world.unmounts = append(h.world.unmounts, volume.Mount(dir, d), volume.Mount(d.logDir(), d)) })
 }
 
 // Load implements raft.Storage.

@@ -47,6 +47,7 @@ type world struct {
 	states       map[uint64]state  // after the command at each index
 	lastApplied  uint64            // the highest of these indexes
 	indexes      map[uint64]uint64 // by command ID
+	unmounts     []func()          // of every disk so far
 }
 
 func newWorld(s setup, library library, o *search.Outcome, root string) *world {
@@ -110,6 +111,9 @@ func (w *world) run(steps []search.Step) {
 		h.kill()
 	}
 	w.watchers.Wait()
+	for _, unmount := range w.unmounts { // a server that still ran would sync past its simulated disk
+		unmount()
+	}
 }
 
 // perform runs a step, and reports whether the plan can go on.
