@@ -52,7 +52,8 @@ func (n *Node) Identity() Identity {
 }
 
 // updateIdentity takes the core's identity, logs what changed, and stops a server that its
-// cluster rejects. The node has not stopped.
+// cluster rejects. The node has not stopped. One whose log has vanished keeps running, because it
+// stores and serves nothing, and its memory may hold the last copy of the data.
 func (r *replica) updateIdentity() {
 	now, err := r.core.Identity()
 	if err != nil {
@@ -73,7 +74,7 @@ func (r *replica) updateIdentity() {
 			r.logLater(slog.LevelWarn, "raft: a server has a new or rolled-back storage and does not count until a leader admits it", "server", server)
 		}
 	}
-	if now.IsRejected {
+	if now.IsRejected && r.disk.lost == nil {
 		r.stop(fmt.Errorf("%w: check the members' addresses and storages, and keep this storage until you know which one has the right data", conflictError(&now)))
 	}
 }
