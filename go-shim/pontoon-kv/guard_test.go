@@ -234,13 +234,35 @@ func TestRedisWithAPasswordIsNotTheOriginalOfAMovedServer(t *testing.T) {
 }
 
 func TestCheckDoesNotQuoteThePassword(t *testing.T) {
-	for _, password := range []string{"sesame", strings.Repeat("sesame", 30)} {
+	for _, password := range []string{"sesame", strings.Repeat("sesame", 30), "sesame\n# staging"} {
+		for _, passesProbe := range []bool{false, true} {
+			at := startProgram(t, func(command string) (string, bool) {
+				if passesProbe && strings.HasPrefix(command, "PROBE") {
+					return "+1 00000000000000ab 5\r\n", true
+				}
+				return fmt.Sprintf("-ERR unknown command %.128q\r\n", command), true
+			})
+			_, err := callUnrecognized(at, access{password: password}, timeout, "INFO")
+			if !isRejection(err) || strings.Contains(err.Error(), "sesame") {
+				t.Errorf("got %v", err)
+			}
+		}
+	}
+}
+
+func TestCheckKeepsARejectionIfItsSecondAttemptFails(t *testing.T) {
+	for _, rejection := range []string{"WRONGPASS invalid password", "ERR AUTH is not needed"} {
 		at := startProgram(t, func(command string) (string, bool) {
-			return fmt.Sprintf("-ERR unknown command %.128q\r\n", command), true
+			switch {
+			case strings.HasPrefix(command, "PROBE"):
+				return "+1 00000000000000ab 5\r\n", true
+			case strings.HasPrefix(command, "AUTH"):
+				return "-" + rejection + "\r\n", true
+			}
+			return "", false
 		})
-		_, err := callUnrecognized(at, access{password: password}, timeout, "INFO")
-		if !isRejection(err) || strings.Contains(err.Error(), "sesame") {
-			t.Errorf("got %v", err)
+		if _, err := callUnrecognized(at, access{password: "sesame"}, timeout, "INFO"); !isRejection(err) {
+			t.Errorf("after %q, got %v", rejection, err)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"net"
+	"regexp"
 	"strings"
 	"time"
 
@@ -157,12 +158,20 @@ func callOnce(at string, a access, limit time.Duration, args ...string) (string,
 }
 
 // callUnrecognized is callOnce for a check that looks for a running cluster. If that fails, it tries again without
-// recognize, because a proxy that rejects PROBE can hide a cluster, and missing one can lose writes. The command must
-// change nothing. An unrecognized program gets the password only if it has rejected the command in RESP.
+// recognize, because a proxy that rejects PROBE can hide a cluster, and missing one can lose writes. The second attempt
+// only adds evidence: its failure does not replace the rejection of a recognized server. The command must change nothing.
 func callUnrecognized(at string, a access, limit time.Duration, args ...string) (string, error) {
-	if reply, err := callOnce(at, a, limit, args...); err == nil || isDialError(err) {
-		return reply, err
+	reply, err := callOnce(at, a, limit, args...)
+	if err != nil && !isDialError(err) {
+		if second, secondErr := callWithoutProbe(at, a, limit, args); secondErr == nil || !isRejection(err) {
+			reply, err = second, secondErr
+		}
 	}
+	return reply, a.withoutPassword(err)
+}
+
+// callWithoutProbe sends a command to any program, which gets the password only if it has rejected the command in RESP.
+func callWithoutProbe(at string, a access, limit time.Duration, args []string) (string, error) {
 	attempt := func(withPassword bool) (string, error) {
 		conn, err := openRemote(limit, at, a.tls)
 		if err != nil {
@@ -171,7 +180,7 @@ func callUnrecognized(at string, a access, limit time.Duration, args ...string) 
 		defer conn.Close()
 		if withPassword {
 			if err := conn.login(limit, a); err != nil {
-				return "", a.withoutPassword(err)
+				return "", err
 			}
 		}
 		return conn.call(limit, args...)
@@ -183,14 +192,18 @@ func callUnrecognized(at string, a access, limit time.Duration, args ...string) 
 	return reply, err
 }
 
-// withoutPassword reduces a rejection to its code if it quotes the password, as Redis does for an unknown AUTH.
+// withoutPassword reduces a rejection to its code if it may quote the password. Redis does so for an unknown AUTH, but
+// shortens a long password and replaces line breaks, so the name of that command is enough.
 func (a access) withoutPassword(err error) error {
-	start := a.password[:min(len(a.password), 16)] // Redis shortens a long one
-	if code, text, _ := strings.Cut(rejectionIn(err), " "); strings.Contains(text, start) {
+	code, text, _ := strings.Cut(rejectionIn(err), " ")
+	start := a.password[:min(len(a.password), 16)]
+	if start != "" && (strings.Contains(text, start) || authWord.MatchString(text)) {
 		return resp.Error(code + " in reply to AUTH")
 	}
 	return err
 }
+
+var authWord = regexp.MustCompile(`(?i)\bauth\b`)
 
 // isRejection reports whether an error is the reply of a server.
 func isRejection(err error) bool { return errors.As(err, new(resp.Error)) }
