@@ -18,7 +18,8 @@ var (
 	//
 	// The function [New] returns this error for a storage that another server wrote. A storage from
 	// another cluster is detected later: the running node stops with this error once a majority of
-	// the voters has reported a cluster ID that differs from its own.
+	// the voters has reported a cluster ID that differs from its own. While its log's files have
+	// vanished, it keeps running instead, so that its memory can be backed up.
 	ErrIdentity = errors.New("raft: identity mismatch")
 	// ErrNotAdmitted is reported by Health for a server that started with an empty storage, for
 	// example after its disk was replaced. Such a server may have forgotten votes and entries, so it
