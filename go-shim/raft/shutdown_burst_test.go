@@ -81,7 +81,7 @@ func TestShutdownWaitsForCommandsThatEachOutlastATimeout(t *testing.T) {
 	})
 }
 
-func TestShutdownGivesUpOnACommandThatOutlastsFourTimeouts(t *testing.T) {
+func TestShutdownGivesUpOnACommandThatOutlastsThreeTimeouts(t *testing.T) {
 	link := simnet.Link{Delay: time.Millisecond, BytesPerSecond: mib / 16}
 	onSimulatedLinks(t, 3, raft.Config{}, link, func(c *resettableCluster) {
 		leader := c.nodes[c.settle()]
@@ -90,7 +90,7 @@ func TestShutdownGivesUpOnACommandThatOutlastsFourTimeouts(t *testing.T) {
 		began := time.Now()
 		err = leader.Shutdown(c.Context())
 		// Each voter's transfer and the wait for the FSM take one more timeout of 2 s.
-		if took := time.Since(began); !errors.Is(err, raft.ErrNotTransferred) || took > 15*time.Second {
+		if took := time.Since(began); !errors.Is(err, raft.ErrNotTransferred) || took > 13*time.Second {
 			c.Errorf("Shutdown returns %v after %v", err, took)
 		}
 	})
