@@ -41,6 +41,8 @@ func TestCopyNeverNamesItsOriginal(t *testing.T) {
 			t.Fatal(output)
 		} else if !strings.Contains(output, "Keep their old directories") {
 			t.Errorf("the advice can erase the last copy of a write: %s", output)
+		} else if !strings.Contains(output, "remove -bootstrap") {
+			t.Errorf("the advice can form a second cluster: %s", output)
 		}
 	}
 	c.start(original)
