@@ -226,7 +226,7 @@ func (s *Server) findLeader(own status, invited []status) (leader status, err er
 		return leader, nil
 	case len(inCluster) > 0:
 		return leader, fmt.Errorf("no peer knows a leader: %s: start the other members. If a majority has lost its directories for good, "+
-			"recover from the one with the most recent log", describe(found))
+			"recover from the one with the most recent log, but read docs/recover.md first", describe(found))
 	}
 	return leader, fmt.Errorf("%w: %s: for a new cluster, run init once. Otherwise start its members, and check this server's directory, peers and certificates",
 		errNoCluster, cmp.Or(describe(found), "it has no other peers"))
