@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -45,13 +46,17 @@ func (q quota) Space(dir string) (free, total int64, err error) {
 }
 
 // diskUse returns the size of a directory's files. On Linux it includes the removed files that the
-// process pid still has open.
+// process pid still has open. A file that is removed during the count is found twice, and counts once.
 func diskUse(dir string, pid int) (bytes int64) {
+	var files []fs.FileInfo
+	add := func(file fs.FileInfo, err error) {
+		if err == nil && !slices.ContainsFunc(files, func(other fs.FileInfo) bool { return os.SameFile(file, other) }) {
+			files, bytes = append(files, file), bytes+file.Size()
+		}
+	}
 	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error { // files come and go
 		if err == nil && !entry.IsDir() {
-			if info, err := entry.Info(); err == nil {
-				bytes += info.Size()
-			}
+			add(entry.Info())
 		}
 		return nil
 	})
@@ -59,16 +64,10 @@ func diskUse(dir string, pid int) (bytes int64) {
 		return bytes
 	}
 	descriptors, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
-	removed := map[string]int64{}
 	for _, descriptor := range descriptors {
 		if path, _ := os.Readlink(descriptor); strings.HasPrefix(path, dir) && strings.HasSuffix(path, "(deleted)") {
-			if info, err := os.Stat(descriptor); err == nil {
-				removed[path] = info.Size()
-			}
+			add(os.Stat(descriptor))
 		}
-	}
-	for _, size := range removed {
-		bytes += size
 	}
 	return bytes
 }
