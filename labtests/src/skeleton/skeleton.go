@@ -15,8 +15,8 @@ import (
 
 // untouched has the fingerprint of each skeleton's package, one in a line.
 const untouched = `kvraft 2c67c6b3252b3e19
-kvraft1 18b8e74e46936d15
-kvraft1/rsm ecadb0f68f798014
+kvraft1 e7220d4360724677
+kvraft1/rsm 8f9cfe684687f38d
 kvsrv 1909b808b7578b8f
 kvsrv1 76b349ac052a4974
 kvsrv1/lock de8c5e5414fd452b
