@@ -36,6 +36,7 @@ type Authority struct {
 // The files are durable when it returns. After a crash, the next call finishes or repeats the creation.
 func OpenAuthority(folder, cluster string) (*Authority, error) {
 	files := pairIn(folder, "authority")
+	defer files.home.Close()
 	if err := files.ensureAuthority(cluster); err != nil {
 		return nil, fmt.Errorf("transport: %w", err)
 	}
@@ -111,7 +112,10 @@ func (a *Authority) WriteHost(folder, host string) error {
 		return err
 	}
 	own := pairIn(folder, "server")
-	switch trusted := pairIn(folder, "authority"); {
+	defer own.home.Close()
+	trusted := pairIn(folder, "authority")
+	defer trusted.home.Close()
+	switch {
 	case a.isIn(trusted.certificate):
 		err = atomicfile.Sync(trusted.certificate) // an operator may just have edited it
 	case exists(trusted.key):

@@ -22,6 +22,7 @@ type pairFiles struct {
 	home             pinned.Dir
 }
 
+// pairIn names two files. The caller closes home.
 func pairIn(dir, name string) pairFiles {
 	home, _ := pinned.Pin(dir) // if it is missing, it is pinned again after it was created
 	return pairFiles{filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key"), home}
@@ -47,6 +48,7 @@ func (p pairFiles) ensureAuthority(cluster string) error {
 			return fmt.Errorf("creating an authority: %w", err)
 		}
 		p.home, _ = pinned.Pin(p.dir()) // after an error, the first change fails
+		defer p.home.Close()
 		err := p.createAuthority(cluster)
 		hasLostRace := errors.Is(err, os.ErrExist) && exists(p.key)
 		if err != nil && !hasLostRace {

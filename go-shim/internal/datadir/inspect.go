@@ -79,6 +79,7 @@ func summary(info hook.StorageInfo) string {
 // The argument id is 0, unless no file names the server.
 func (d Dir) Recover(id uint64, address string) (uint64, error) {
 	home := d.Pin()
+	defer home.Close()
 	if _, err := d.Verify(); err != nil {
 		return 0, err
 	}

@@ -23,6 +23,9 @@ func (d Dir) Pin() *Pinned {
 	return &Pinned{Dir: d, Home: home, wasMissing: errors.Is(err, os.ErrNotExist)}
 }
 
+// Close releases the directory. A log that OpenLog has returned stays open.
+func (p *Pinned) Close() { p.Home.Close() }
+
 // OpenLog opens the log. It creates the directory if that was missing.
 func (p *Pinned) OpenLog() (*storage.Disk, error) {
 	if p.wasMissing {

@@ -27,6 +27,7 @@ func (d Dir) Restore(id uint64, address string, backup io.Reader) (raft.BackupIn
 		}
 		home, _ = pinned.Pin(dir) // ReadDir reports an error
 	}
+	defer home.Close()
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return raft.BackupInfo{}, err
@@ -40,7 +41,7 @@ func (d Dir) Restore(id uint64, address string, backup io.Reader) (raft.BackupIn
 	if err := home.Change(func() error { return os.Mkdir(string(staged), 0o700) }); err != nil {
 		return raft.BackupInfo{}, err
 	}
-	info, err := staged.Pin().stage(id, address, backup)
+	info, err := staged.stage(id, address, backup)
 	if err != nil {
 		err = errors.Join(err, home.Change(func() error { return os.RemoveAll(string(staged)) }))
 		if isNew {
@@ -52,7 +53,9 @@ func (d Dir) Restore(id uint64, address string, backup io.Reader) (raft.BackupIn
 }
 
 // stage writes a complete data directory.
-func (p *Pinned) stage(id uint64, address string, backup io.Reader) (raft.BackupInfo, error) {
+func (d Dir) stage(id uint64, address string, backup io.Reader) (raft.BackupInfo, error) {
+	p := d.Pin()
+	defer p.Close()
 	disk, err := p.OpenLog()
 	if err != nil {
 		return raft.BackupInfo{}, err

@@ -18,19 +18,27 @@ var ErrReplaced = errors.New("it is not the directory that was opened")
 
 // Dir is a path, and the directory to which it led. The paths that its methods take are directly in it.
 //
-// A file system can give a deleted directory's identity to a new one. A Dir that is kept for long therefore needs
-// an open file in or below the directory, as a server has in its log.
+// The directory stays open until Close, because a remembered inode number does not identify it: a union file system
+// can change that number, and others give a deleted directory's number to a new one.
 type Dir struct {
 	Path string
-	info os.FileInfo
+	File *os.File
+	info os.FileInfo // replaces File if the directory cannot be opened, as one that may be written but not listed
 }
 
 // Pin notes the directory to which a path leads now. After an error, every change through the result fails.
 func Pin(path string) (Dir, error) {
 	path = Abs(filepath.Clean(path)) // as filepath.Join makes the paths of its files
+	// The suffix excludes other files, because opening a pipe would block.
+	if file, err := os.Open(path + "/."); err == nil {
+		return Dir{Path: path, File: file}, nil
+	}
 	info, err := os.Stat(path)
-	return Dir{path, info}, err
+	return Dir{Path: path, info: info}, err
 }
+
+// Close ends the use of d and of its copies.
+func (d Dir) Close() { d.File.Close() } // that accepts nil
 
 // Abs makes a path independent of the working directory. It differs from filepath.Abs in ignoring $PWD, whose links
 // would change the meaning of "..". The path stays relative if the process may not look up its working directory.
@@ -51,6 +59,9 @@ func Abs(path string) string {
 // Check returns an error unless the path still leads to the directory.
 func (d Dir) Check() error {
 	info, err := os.Stat(d.Path)
+	if d.File != nil {
+		d.info, _ = d.File.Stat() // after an error, they do not count as the same
+	}
 	if err == nil && !os.SameFile(info, d.info) {
 		return fmt.Errorf("%s was replaced or mounted over: %w", d.Path, ErrReplaced)
 	}

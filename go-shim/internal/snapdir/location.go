@@ -19,13 +19,8 @@ type location struct {
 	hasOwnLog func() bool
 
 	mu    sync.Mutex
-	taken []lockedDir   // an earlier one may be moved back
+	taken []pinned.Dir  // an earlier one may be moved back
 	files []os.FileInfo // in the node's directory, when it was taken or a snapshot was completed
-}
-
-type lockedDir struct {
-	pinned.Dir
-	file *os.File
 }
 
 // take locks the directory at the path, and makes it the node's own.
@@ -34,15 +29,11 @@ func (l *location) take() error {
 	if err != nil {
 		return err
 	}
-	dir, err := pinned.Pin(l.path)
-	if err == nil && !lock(file) {
-		err = ErrLocked
-	}
-	if err != nil {
+	if !lock(file) {
 		file.Close()
-		return err
+		return ErrLocked
 	}
-	l.taken = append(l.taken, lockedDir{dir, file})
+	l.taken = append(l.taken, pinned.Dir{Path: l.path, File: file})
 	l.files, _ = listComplete(l.path) // without the list, moved files are not recognized
 	return nil
 }
@@ -71,8 +62,8 @@ func (l *location) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, dir := range l.taken {
-		unlock(dir.file)
-		dir.file.Close()
+		unlock(dir.File)
+		dir.Close()
 	}
 }
 
@@ -86,7 +77,7 @@ func (l *location) find() (pinned.Dir, error) {
 func (l *location) findLocked() (_ pinned.Dir, err error) {
 	for _, dir := range l.taken {
 		if err = dir.Check(); err == nil {
-			return dir.Dir, nil
+			return dir, nil
 		}
 	}
 	return pinned.Dir{}, err
@@ -135,7 +126,7 @@ func (l *location) isForeign(file os.FileInfo) bool {
 
 // isMountedOver reports whether the latest directory still has a name, but that name leads elsewhere. Only Linux shows this.
 func (l *location) isMountedOver() bool {
-	latest := l.taken[len(l.taken)-1].file
+	latest := l.taken[len(l.taken)-1].File
 	name, err := os.Readlink(fmt.Sprintf("/proc/self/fd/%d", latest.Fd()))
 	if err != nil || strings.HasSuffix(name, " (deleted)") {
 		return false
