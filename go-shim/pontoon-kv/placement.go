@@ -169,7 +169,7 @@ func (s *server) askToJoin(o *options) error {
 		if hasJoined() && s.node.Read(ctx) == nil && hasJoined() {
 			return nil
 		}
-		if theirs, err := clusterAt(o.join, s.access, timeout); err != nil {
+		if theirs, err := s.clusterOfJoin(o, timeout); err != nil {
 			return err
 		} else if theirs != 0 && theirs != own {
 			return fmt.Errorf("the server at %s: %w: %016x, not %016x", o.join, errOtherCluster, theirs, own)
@@ -188,9 +188,26 @@ func (s *server) askToJoin(o *options) error {
 // clusterAt returns the cluster ID of the server at a client address, or 0 if it has none.
 func clusterAt(at string, a access, limit time.Duration) (cluster uint64, err error) {
 	info, err := callUnrecognized(at, a, limit, "INFO")
-	_, field, _ := strings.Cut(info, "cluster_id:")
-	fmt.Sscanf(field, "%x", &cluster)
-	return cluster, err
+	return clusterIn(info), err
+}
+
+// clusterOfJoin is clusterAt for the checks of -join that repeat. Only a recognized server gets the password.
+func (s *server) clusterOfJoin(o *options, limit time.Duration) (cluster uint64, err error) {
+	info, err := callOnce(o.join, s.access, limit, "INFO")
+	if err != nil && !isDialError(err) {
+		if info, err := callWithoutProbe(o.join, access{tls: s.access.tls}, limit, []string{"INFO"}); err == nil {
+			return clusterIn(info), nil
+		}
+	}
+	return clusterIn(info), s.access.withoutPassword(err)
+}
+
+// clusterIn returns the cluster ID in a reply to INFO, or 0 if that is not from pontoon-kv.
+func clusterIn(info string) (cluster uint64) {
+	if _, field, _ := strings.Cut(info, "cluster_id:"); strings.Contains(info, "pontoon_id:") {
+		fmt.Sscanf(field, "%x", &cluster)
+	}
+	return cluster
 }
 
 // preferJoin drops a -bootstrap with which an empty server would start a cluster of its own beside the
@@ -230,7 +247,7 @@ func (s *server) watchIgnoredJoin(o *options) {
 			return
 		}
 		problem := ""
-		theirs, _ := clusterAt(o.join, s.access, probeTimeout)
+		theirs, _ := s.clusterOfJoin(o, probeTimeout)
 		if own := s.node.Identity().Cluster; own != 0 && theirs != 0 && theirs != own {
 			problem = fmt.Sprintf("server %d is a cluster of its own and has not joined the other cluster at %s%s. %s may be the only copy of its data, "+
 				"so back up both clusters. To keep this one, remove -join. To give it up, stop it, move the directory aside, and start it without -bootstrap",

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"net"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/tidwall/redcon"
@@ -171,7 +173,9 @@ func callUnrecognized(at string, a access, limit time.Duration, args ...string) 
 }
 
 // callWithoutProbe sends a command to any program, which gets the password only if it has rejected the command in RESP.
+// One that rejects the password does not get it again, unless its first error changes, as when a proxy's server starts.
 func callWithoutProbe(at string, a access, limit time.Duration, args []string) (string, error) {
+	var loginErr error
 	attempt := func(withPassword bool) (string, error) {
 		conn, err := openRemote(limit, at, a.tls)
 		if err != nil {
@@ -179,15 +183,23 @@ func callWithoutProbe(at string, a access, limit time.Duration, args []string) (
 		}
 		defer conn.Close()
 		if withPassword {
-			if err := conn.login(limit, a); err != nil {
-				return "", err
+			if loginErr = conn.login(limit, a); loginErr != nil {
+				return "", loginErr
 			}
 		}
 		return conn.call(limit, args...)
 	}
 	reply, err := attempt(false)
-	if isRejection(err) && a.password != "" {
-		return attempt(true)
+	if !isRejection(err) || a.password == "" {
+		return reply, err
+	}
+	program, rejections := at+" "+rejectionIn(err), cmp.Or(a.rejections, new(sync.Map))
+	if earlier, ok := rejections.Load(program); ok {
+		return "", earlier.(error)
+	}
+	reply, err = attempt(true)
+	if isRejection(loginErr) {
+		rejections.Store(program, loginErr)
 	}
 	return reply, err
 }

@@ -19,10 +19,9 @@ import (
 // pairFiles has the paths of a certificate and of its private key, which are in one directory.
 type pairFiles struct {
 	certificate, key string
-	home             pinned.Dir
+	home             pinned.Dir // the caller of pairIn closes it
 }
 
-// pairIn names two files. The caller closes home.
 func pairIn(dir, name string) pairFiles {
 	home, _ := pinned.Pin(dir) // if it is missing, it is pinned again after it was created
 	return pairFiles{filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key"), home}
