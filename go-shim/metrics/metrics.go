@@ -11,6 +11,7 @@ import (
 	"fmt"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"pontoon.dev/go-shim/internal/histogram"
 	"pontoon.dev/go-shim/internal/transporterr"
 	"pontoon.dev/go-shim/raft"
 )
@@ -103,7 +104,7 @@ type collector struct {
 	healthy, behind, active *prometheus.Desc
 	diskFree, diskNeeded    *prometheus.Desc
 	expiry, warning         *prometheus.Desc
-	replying                *prometheus.Desc
+	replying, saveDuration  *prometheus.Desc
 }
 
 // New returns a Prometheus collector for a node's metrics, whose names begin with pontoon_raft_.
@@ -134,6 +135,8 @@ func NewWithHealth(node *raft.Node, health func() error, labels prometheus.Label
 		replying:   describe("voters_replying", "The voters that reply to this leader, including itself."),
 		diskFree:   describe("disk_free_bytes", "The free space of the log's volume or the snapshots', whichever has less to spare."),
 		diskNeeded: describe("disk_needed_bytes", "The free space that this volume should have for the log and the next snapshot."),
+
+		saveDuration: describe("save_duration_seconds", "Durations of the writes to storage that have ended."),
 	}
 	for _, m := range metrics {
 		c.descriptions = append(c.descriptions, describe(m.name, m.help))
@@ -143,7 +146,7 @@ func NewWithHealth(node *raft.Node, health func() error, labels prometheus.Label
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(to chan<- *prometheus.Desc) {
-	for _, description := range append(c.descriptions, c.healthy, c.warning, c.expiry, c.behind, c.active, c.diskFree, c.diskNeeded, c.replying) {
+	for _, description := range append(c.descriptions, c.healthy, c.warning, c.expiry, c.behind, c.active, c.diskFree, c.diskNeeded, c.replying, c.saveDuration) {
 		to <- description
 	}
 }
@@ -154,6 +157,11 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	for i, m := range metrics {
 		to <- prometheus.MustNewConstMetric(c.descriptions[i], m.kind, m.of(&stats))
 	}
+	buckets := map[float64]uint64{}
+	for i, count := range stats.SaveBuckets {
+		buckets[histogram.Limit(i).Seconds()] = count
+	}
+	to <- prometheus.MustNewConstHistogram(c.saveDuration, stats.Saves, stats.SaveTime.Seconds(), buckets)
 	health := c.health()
 	to <- prometheus.MustNewConstMetric(c.healthy, gauge, truth(CanServe(health)))
 	for reason, warning := range warnings {

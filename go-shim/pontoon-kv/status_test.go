@@ -37,5 +37,8 @@ func TestHealthyMetricAgreesWithHealthPath(t *testing.T) {
 		if path != state.want || metric != state.want {
 			t.Errorf("%+v: /health says %v, and the metric %v", state, path, metric)
 		}
+		if !strings.Contains(get("/metrics").Body.String(), "\npontoon_raft_save_duration_seconds_bucket{le=\"8.192\"} ") {
+			t.Errorf("%+v: /metrics lacks the histogram of the saves", state)
+		}
 	}
 }

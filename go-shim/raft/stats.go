@@ -73,6 +73,9 @@ type Stats struct {
 	// waiting to be admitted. It is 0 unless this server is the leader. If those voters are healthy, the cluster
 	// keeps serving when ReplyingVoters - (Voters/2 + 1) more fail. One whose log files were deleted still replies.
 	Voters, ReplyingVoters int
+	// SaveBuckets is a cumulative histogram of the calls that Saves counts. Element i is the number of them that took
+	// at most 125 µs << i, so the last limit is 8.192 s.
+	SaveBuckets [17]uint64
 }
 
 // Peer is the leader's view of another server: its replication progress and whether it replies.
@@ -104,6 +107,7 @@ func (n *Node) Stats() Stats {
 		Applying:          r.applyingFor(),
 		BacklogBytes:      r.proposals.bytes() + r.forwarding.calls.Bytes(),
 		CertificateExpiry: expiry,
+		SaveBuckets:       r.saveBuckets,
 	}
 	if n.files != nil {
 		stats.SnapshotTriggerBytes = r.space.plan.SnapshotAt
