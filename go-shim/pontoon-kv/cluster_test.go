@@ -187,7 +187,7 @@ func (p *process) hasExited() bool {
 	}
 }
 
-// disk lets a disk be hung, full or broken; "" makes it well again.
+// disk gives the disk one of the faults in testdata/disk.c; "" makes it well again.
 func (p *process) disk(fault string) {
 	if fault == "" {
 		os.Remove(p.fault)

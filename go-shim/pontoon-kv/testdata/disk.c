@@ -1,11 +1,13 @@
 // What disks do to a server, for the test that runs whole servers. It is preloaded, and the
 // file that PONTOON_DISK names says what happens: "full" lets writes fail, "broken" lets
-// syncs fail, and "hung" lets them wait until the file is gone. It needs Linux.
+// syncs fail, "hung" lets them wait until the file is gone, and "directories" lets only the
+// syncs of directories fail. It needs Linux.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 #include <unistd.h>
 
@@ -26,6 +28,16 @@ int fdatasync(int file) {
         return -1;
     }
     int (*sync)(int) = dlsym(RTLD_NEXT, "fdatasync");
+    return sync(file);
+}
+
+int fsync(int file) {
+    struct stat found;
+    if (fault() == 'd' && fstat(file, &found) == 0 && S_ISDIR(found.st_mode)) {
+        errno = EINVAL;
+        return -1;
+    }
+    int (*sync)(int) = dlsym(RTLD_NEXT, "fsync");
     return sync(file);
 }
 

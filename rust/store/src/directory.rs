@@ -57,7 +57,7 @@ impl Directory {
         if !directory.files()?.iter().any(|name| is_own(name)) {
             // A new store never consists of the lock alone, which therefore proves that files are missing.
             directory.open_or_create(manifest::NEW_NAME)?;
-            directory.sync()?;
+            directory.sync().map_err(name_sync)?;
         }
         directory.lock(directory.open_or_create(LOCK_NAME)?)?;
         directory.make_private()?;
@@ -216,7 +216,12 @@ fn create_folder(path: &Path) -> io::Result<()> {
 }
 
 fn sync_folder(path: &Path) -> io::Result<()> {
-    fs::File::open(path)?.sync_all()
+    fs::File::open(path)?.sync_all().map_err(name_sync)
+}
+
+/// Says which step of opening a store failed. A file system that cannot sync a directory reports only `EINVAL`.
+fn name_sync(error: io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("cannot sync a directory: {error}"))
 }
 
 impl Folder for Directory {
