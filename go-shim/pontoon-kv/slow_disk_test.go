@@ -83,7 +83,7 @@ func TestPipelinesDoNotTimeOutOnASlowDisk(t *testing.T) {
 func TestLongPipelineSharesSyncs(t *testing.T) {
 	rafttest.Run(t, 1, func(c *rafttest.Cluster) {
 		s, pipeline := startThrottled(c, throttledStorage{perSync: time.Second}, func(*raft.Config) {}), sets(256)
-		servePipeline(s, sets(1)) // so that no sync of the start is in progress, and counts too
+		servePipeline(s, sets(1)) // waits for the syncs of the server's start, which must not be counted
 		began := time.Now()
 		succeeded := strings.Count(servePipeline(s, pipeline), "+OK")
 		syncs, fewest := int(time.Since(began)/time.Second), len(pipeline)/partBytes

@@ -53,8 +53,9 @@ func (n *Node) Identity() Identity {
 }
 
 // updateIdentity takes the core's identity, logs what changed, and stops a server that its
-// cluster rejects. The node has not stopped. One whose log has vanished keeps running, because it
-// stores and serves nothing, and its memory may hold the last copy of the data.
+// cluster rejects. The node has not stopped. One whose log has vanished keeps running, because its
+// memory may hold the last copy of the data. It acknowledges no write, but can still vote, lead and
+// serve reads in its own cluster.
 func (r *replica) updateIdentity() {
 	now, err := r.core.Identity()
 	if err != nil {
