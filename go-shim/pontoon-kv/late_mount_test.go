@@ -80,7 +80,7 @@ func (m *machines) check(dir string) (files checkedFiles) {
 	return files
 }
 
-// isMountPointCurrent is the table of step 8.
+// isMountPointCurrent is the table of step 10.
 func (m *machines) isMountPointCurrent(volume, below checkedFiles, original string) bool {
 	switch {
 	case below.cluster != original:
@@ -97,41 +97,41 @@ func (m *machines) isMountPointCurrent(volume, below checkedFiles, original stri
 
 // repair follows "A late mount" in docs/recover.md, and returns the servers whose mount points had the current files.
 func (m *machines) repair() (joined []int) {
-	var affected []int
-	for n := range m.pods { // steps 1 and 2
+	var misplaced []int
+	for n := range m.pods { // steps 4 and 5; no volume hides the files of a running server
 		below := m.path("below", n)
 		if m.isUnmounted[n] {
 			below = m.path("volume", n)
 		}
 		if _, err := os.Stat(filepath.Join(below, "log")); err == nil {
-			affected = append(affected, n)
+			misplaced = append(misplaced, n)
 		}
 	}
-	for _, n := range affected { // step 4
+	for _, n := range misplaced { // step 6
 		m.delete(n)
 	}
 	volume, below, original := map[int]checkedFiles{}, map[int]checkedFiles{}, ""
-	for _, n := range affected { // steps 5 to 7
+	for _, n := range misplaced { // steps 7 to 9
 		if m.isUnmounted[n] {
 			m.mount(n)
 		}
 		volume[n], below[n] = m.check(m.path("volume", n)), m.check(m.path("below", n))
-		if original = volume[affected[0]].cluster; original == "" || volume[n].cluster != original {
+		if original = volume[misplaced[0]].cluster; original == "" || volume[n].cluster != original {
 			m.Fatalf("the volumes do not show one cluster ID: %v", volume)
 		}
 	}
-	for _, n := range affected {
+	for _, n := range misplaced {
 		if m.isMountPointCurrent(volume[n], below[n], original) {
 			joined = append(joined, n)
-			m.runStep(9, n)
-			m.runStep(10, n)
+			m.runStep(11, n)
+			m.runStep(12, n)
 		}
-		m.runStep(11, n)
+		m.runStep(13, n)
 	}
-	for _, n := range affected { // step 13
+	for _, n := range misplaced { // step 15
 		m.pods[n] = m.create(n)
 	}
-	m.settle() // step 14
+	m.settle() // step 16
 	return joined
 }
 
