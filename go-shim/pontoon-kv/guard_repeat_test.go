@@ -107,18 +107,17 @@ func TestSearchForAnOriginalDoesNotRepeatARejectedPassword(t *testing.T) {
 	}
 }
 
-// The proxy first has no server behind it. It may also check the password itself.
+// The proxy first has no server behind it. It may ask for the password, or also check it, without one.
 func TestCopySeesAnOriginalThatStartsLaterBehindAProxy(t *testing.T) {
 	t.Parallel()
-	for _, checksPassword := range []bool{false, true} {
+	for _, kind := range []struct{ asks, checks bool }{{false, false}, {true, false}, {true, true}} {
 		var isUp, hasLogin atomic.Bool
 		proxy := startProgram(t, func(command string) (string, bool) {
-			isOpen := isUp.Load() || checksPassword
 			switch {
-			case command == "AUTH sesame" && isOpen:
+			case command == "AUTH sesame" && (isUp.Load() || kind.checks):
 				hasLogin.Store(true)
 				return "+OK\r\n", true
-			case command == "INFO" && isOpen && !hasLogin.Swap(false):
+			case command == "INFO" && (isUp.Load() || kind.asks) && !hasLogin.Swap(false):
 				return "-NOAUTH Authentication required.\r\n", true
 			case command == "INFO" && isUp.Load():
 				return bulkReply("pontoon_id:1\r\n") + "\r\n", true
@@ -129,7 +128,7 @@ func TestCopySeesAnOriginalThatStartsLaterBehindAProxy(t *testing.T) {
 		for _, want := range []bool{false, false, true, true} {
 			isUp.Store(want)
 			if _, runsTwice := s.findOriginal(&options{id: 1}, old); runsTwice != want {
-				t.Errorf("the proxy checks the password: %v; the original runs: %v; it is found: %v", checksPassword, want, runsTwice)
+				t.Errorf("proxy %+v: the original runs: %v; it is found: %v", kind, want, runsTwice)
 			}
 		}
 	}

@@ -173,9 +173,8 @@ func callUnrecognized(at string, a access, limit time.Duration, args ...string) 
 }
 
 // callWithoutProbe sends a command to any program, which gets the password only if it has rejected the command in RESP.
-// One that rejects the password does not get it again, unless its first error changes, as when a proxy's server starts.
+// One that calls the password wrong does not get it again. Any other error may pass, as when a proxy's server starts.
 func callWithoutProbe(at string, a access, limit time.Duration, args []string) (string, error) {
-	var loginErr error
 	attempt := func(withPassword bool) (string, error) {
 		conn, err := openRemote(limit, at, a.tls)
 		if err != nil {
@@ -183,8 +182,8 @@ func callWithoutProbe(at string, a access, limit time.Duration, args []string) (
 		}
 		defer conn.Close()
 		if withPassword {
-			if loginErr = conn.login(limit, a); loginErr != nil {
-				return "", loginErr
+			if err := conn.login(limit, a); err != nil {
+				return "", err
 			}
 		}
 		return conn.call(limit, args...)
@@ -193,16 +192,18 @@ func callWithoutProbe(at string, a access, limit time.Duration, args []string) (
 	if !isRejection(err) || a.password == "" {
 		return reply, err
 	}
-	program, rejections := at+" "+rejectionIn(err), cmp.Or(a.rejections, new(sync.Map))
-	if earlier, ok := rejections.Load(program); ok {
+	rejections := cmp.Or(a.rejections, new(sync.Map))
+	if earlier, ok := rejections.Load(at); ok {
 		return "", earlier.(error)
 	}
 	reply, err = attempt(true)
-	if isRejection(loginErr) {
-		rejections.Store(program, loginErr)
+	if wrongPassword.MatchString(rejectionIn(err)) {
+		rejections.Store(at, err)
 	}
 	return reply, err
 }
+
+var wrongPassword = regexp.MustCompile(`^(WRONGPASS|ERR invalid password)`) // the second is from Redis before version 6
 
 // withoutPassword reduces a rejection to its code if it may quote the password. Redis does so for an unknown AUTH, but
 // shortens a long password and replaces line breaks, so the name of that command is enough.
