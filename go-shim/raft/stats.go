@@ -74,7 +74,7 @@ type Stats struct {
 	// keeps serving when ReplyingVoters - (Voters/2 + 1) more fail. One whose log files were deleted still replies.
 	Voters, ReplyingVoters int
 	// SaveBuckets is a cumulative histogram of the calls that Saves counts. Element i is the number of them that took
-	// at most 125 µs << i, so the last limit is 8.192 s.
+	// at most 125 µs << i, so the last limit is 8.192 s. The durations are the ones that SaveTime adds up.
 	SaveBuckets [17]uint64
 }
 
