@@ -54,6 +54,7 @@ func headerChecksum(header []byte) uint32 {
 // Call Node.Read first, so that the state machine is up to date, and then serialize it as for
 // Node.Snapshot. Set info.Index to the index of the last entry that the state includes, and
 // info.Term to the term that Node.State reports.
+// If log files have vanished, Read may wait for them: leave it out, and the backup can be stale.
 func WriteBackup(w io.Writer, info BackupInfo, state io.Reader) error {
 	return writeBackup(w, info, state, func([]byte) error { return nil })
 }
