@@ -54,7 +54,7 @@ func (e *experiment) shown() (shown []*Finding) {
 		case len(shown) == 0:
 		case len(shown) == maxShown:
 			return shown
-		case f.crashed() && shown[0].crashed() && f.Line == shown[0].Line:
+		case f.isSameBug(shown[0]), f.crashed() && shown[0].crashed() && f.Line == shown[0].Line:
 			continue // it would read the same
 		case e.failure.relation(f) == unrelatedAdvice && !shown[0].advice:
 			continue

@@ -10,17 +10,17 @@ import (
 // hasOffendingLine reports whether a finding's line is the fault itself, and not only the last about its topic.
 func (f *Finding) hasOffendingLine() bool { return f.place.Stack != "" && f.place.Subject == "" }
 
-// isSameBug reports whether two findings break the same rule at the same offending line, or stall at the same line.
+// isSameBug reports whether two findings break the same rule at the same line, or stall at the same line.
 // Different callers make different bugs, because many share an accessor of the log. A line that was reached without
 // a caller matches any.
 func (f *Finding) isSameBug(other *Finding) bool {
 	if f.place.Undelivered && other.place.Undelivered {
 		return true
 	}
-	sameOffence := f.hasOffendingLine() && other.hasOffendingLine() && f.brokenRule() == other.brokenRule()
-	sameStall := f.Line != "" && f.isStuck() && other.isStuck()
+	sameFault := f.brokenRule() == other.brokenRule() || (f.isStuck() && other.isStuck())
 	a, b := f.place.Stack+" < ", other.place.Stack+" < "
-	return (sameOffence || sameStall) && (strings.HasPrefix(a, b) || strings.HasPrefix(b, a))
+	samePlace := f.Line != "" && (strings.HasPrefix(a, b) || strings.HasPrefix(b, a))
+	return sameFault && samePlace
 }
 
 // isStuck reports whether a finding is a stall or a deadlock.
