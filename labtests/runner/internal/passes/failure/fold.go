@@ -43,6 +43,7 @@ var (
 	raceLine  = regexp.MustCompile(`^ {4,}testing\.go:\d+: race detected`)
 	usageLine = regexp.MustCompile(`^Usage( of \S+)?:$`)
 	stamp     = regexp.MustCompile(`^\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(\.\d+)? `)
+	colorCode = regexp.MustCompile(`\x1b\[[0-9;]*[mK]`)
 )
 
 // sorted is a failed test's output, taken apart.
@@ -66,7 +67,7 @@ func sortLines(output []byte) *sorted {
 	s := &sorted{}
 	var block []string // of a data race
 	inRace, inLog := false, false
-	all := slices.Collect(strings.Lines(string(output)))
+	all := slices.Collect(strings.Lines(colorCode.ReplaceAllString(string(output), "")))
 	for i := 0; i < len(all); i++ {
 		text := strings.TrimRight(all[i], "\r\n")
 		s.lines++
@@ -244,7 +245,7 @@ func first[T any](all []T, n int) []T { return all[:min(n, len(all))] }
 
 func last(lines []string, n int) []string {
 	end := len(lines)
-	for end > 0 && strings.TrimSpace(lines[end-1]) == "" {
+	for end > 0 && strings.TrimSpace(stamp.ReplaceAllString(lines[end-1], "")) == "" {
 		end--
 	}
 	// Repeats count as one.

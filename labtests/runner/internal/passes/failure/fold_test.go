@@ -147,6 +147,11 @@ func TestFold(t *testing.T) {
 			text: "apply error: server 1 apply out of order 12", folded: 39,
 			lines: "Test (2B): x ...\nsame  (40 times)\n2026/01/02 03:04:05 apply error: server 1 apply out of order 12",
 		},
+		"colors": {
+			output: "2026/01/02 03:04:05 \x1b[38;5;9mlog too short\n\x1b[0m\n2026/01/02 03:04:05 \x1b[m\x1b[K\n",
+			reason: "the process exited before the test finished: exit status 1",
+			text:   "log too short", lines: "2026/01/02 03:04:05 log too short", folded: 2,
+		},
 		"hang": {
 			output: hang,
 			text:   "the test has not ended after 10m0s of virtual time",
