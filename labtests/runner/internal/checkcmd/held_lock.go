@@ -33,7 +33,7 @@ func (f *Finding) showsAtHeldLock() bool {
 // aboutHeldLock returns the sentences that name the held lock, unless it is the finding's line, and the rule.
 func (f *Finding) aboutHeldLock() (sentences []string) {
 	if !f.showsAtHeldLock() {
-		sentences = append(sentences, "Before that, labrun held a goroutine before Lock at "+string(f.heldAt)+".")
+		sentences = append(sentences, "Before that, labrun began to hold goroutines that reach Lock at "+string(f.heldAt)+".")
 	}
 	switch {
 	case f.fault.traced:

@@ -76,7 +76,7 @@ func (r *runner) replay(ctx context.Context, findings []*Finding, keeper *passes
 		f.fault.Text = fault.Text
 		if first := again.firstFault(); first != nil && first.traced && !first.isLike(fault) {
 			f.cause = first.Invariant // some rules need the recorded lines
-			f.Details = append(slices.Clip(f.Details), "Before that: "+first.Facts.Brief)
+			f.Details = append(slices.Clip(f.Details), first.asDetailOf(fault))
 		}
 	}
 }

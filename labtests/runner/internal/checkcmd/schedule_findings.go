@@ -38,10 +38,18 @@ func (r *result) reported() []observation {
 	fault := *first
 	for _, o := range r.observations {
 		if o.traced && o.invariant.Advice && o.At <= fault.At {
-			fault.details = append(slices.Clip(fault.details), "Before that: "+o.Facts.Brief)
+			fault.details = append(slices.Clip(fault.details), o.asDetailOf(fault))
 		}
 	}
 	return []observation{fault}
+}
+
+// asDetailOf describes an observation that is not later than a fault. Those of one instant have no known order.
+func (o observation) asDetailOf(fault observation) string {
+	if o.At < fault.At {
+		return "Before that: " + o.Facts.Brief
+	}
+	return "At the same time: " + o.Facts.Brief
 }
 
 // candidates groups what the schedules have to report by kind. The groups with the worst faults come first, and

@@ -93,18 +93,18 @@ func TestSummaryNamesTheLine(t *testing.T) {
 		{"commits-old-term", "figure-8", `At append.go:\d+ advanceCommit < [^,]*, S\d sets commitIndex from 1 to 2`},
 		{"always-truncates", "^outdated-append$", `At append.go:\d+ AppendEntries, S\d sets len\(log\) from \d to`},
 		// An effect is traced to the write before it.
-		{"lowers-commit", "^outdated-append$", `applier sends it on applyCh, after append.go:\d+ AppendEntries lowered commitIndex from \d to \d`},
-		{"lowers-applied", "^outdated-append$", `applier sends it on applyCh, after append.go:\d+ AppendEntries lowered lastApplied from \d to \d`},
+		{"lowers-commit", "^outdated-append$", `applier sends it on applyCh, and append.go:\d+ AppendEntries lowered commitIndex from \d to \d`},
+		{"lowers-applied", "^outdated-append$", `applier sends it on applyCh, and append.go:\d+ AppendEntries lowered lastApplied from \d to \d`},
 		{"lowers-applied", "outdated-append-after-snapshot", `applier panics, after append.go:\d+ AppendEntries set lastApplied to \d`},
 		{"sets-vote-later+vote-not-saved", "^voter-restarts$", `RequestVote, S\d sets votedFor from -1 to \d, and crashes before it saves`},
 		// A stall names the first stage that did not complete.
 		{"term-or-index-lower", "candidate-newer-log", `None of them leads. At election.go:\d+ RequestVote, S\d rejects .* lastLogIndex 2`},
 		{"never-backs-up", "short-follower", `AppendEntries, S\d rejects an AppendEntries .* which ends up with nextIndex\[\d\] = 7`},
 		{"needs-all-copies", "two-of-three-copies", `sets matchIndex\[\d\] from 1 to 2, but keeps commitIndex = 1`},
-		{"applies-nothing", "three-commands$", `sets lastApplied from 0 to 1, but delivers nothing after index 0`},
+		{"applies-nothing", "three-commands$", `sets lastApplied from 0 to 1, but delivers no valid command after index 0`},
 		{"heartbeat-after-unlock", "deposed-before-lock", `append.go:\d+.* is the Lock before which labrun held a goroutine\. The scenario tests: Only the leader`},
 		{"start-asks-before-lock", "deposed-before-lock", `bugs.go:\d+ < raft.go:\d+ is the Lock before which .* does not hold the lock`},
-		{"reads-log-after-relock", "compacted-before-lock", `termAt .* panics\. .* held a goroutine before Lock at bugs.go:\d+.* does not hold the lock`},
+		{"reads-log-after-relock", "compacted-before-lock", `termAt .* panics\. .* began to hold goroutines that reach Lock at bugs.go:\d+.* does not hold the lock`},
 		{"sends-after-stepping-down", "deposed-before-lock", `append.go:\d+ .* sends the request`},
 		{"wrong-snapshot-index", "install-prefix|from-restarted", `1 duplicate left out.* raft.go:\d+ applier.* sends it on applyCh`},
 		// Two bugs can show at the same line, so the second is no duplicate.
@@ -131,7 +131,7 @@ func TestZeroValueOfANewStructIsNotReported(t *testing.T) {
 func TestShortEntryHasTheCauseOrTheCallers(t *testing.T) {
 	for _, c := range []struct{ bug, scenario, want string }{
 		{"start-keeps-lock", "start-on-follower", `did not return within 5s\. raft.go:\d+ returns without releasing the lock`},
-		{"lowers-commit", "^outdated-append$", `raft.go:\d+ sends it on applyCh, after append.go:\d+ AppendEntries lowered commitIndex`},
+		{"lowers-commit", "^outdated-append$", `raft.go:\d+ sends it on applyCh, and append.go:\d+ AppendEntries lowered commitIndex`},
 		{"ignores-reply-term", "higher-term-reply", `^bugs.go:\d+ < append.go:\d+: `},
 		{"prev-within-snapshot", "within-snap", `^raft.go:\d+ < append.go:\d+: panic`},
 	} {

@@ -55,6 +55,12 @@ func (s *selection) ranBefore(late, other *trace.Line) bool {
 	return other.Call != 0 && late.Call == other.Call
 }
 
+// precedesSend reports whether one handler ran a line and then a send on applyCh. A send is recorded only when it is
+// received, so the trace does not order it with any other line.
+func (s *selection) precedesSend(l, send *trace.Line) bool {
+	return l.Call != 0 && l.Call == s.lastHandled(send.Server, send.Before) && isAbove(l, send)
+}
+
 func (s *selection) sendsSnapshot(l *trace.Line) bool {
 	return l.Kind == trace.LineDelivery && ofEvent(s.Trace, l) && s.Events[l.Before].Flag
 }

@@ -62,7 +62,7 @@ func PlaceOf(t *trace.Trace, at int, step Step) Place {
 			return offence.doing("sends it on applyCh, after " + phrase.Place(t.Lines[snapshot].Stack) + " sent the snapshot")
 		}
 		if step.Delivered {
-			return cmp.Or(s.rewindPlace(i), offence.doing("sends it on applyCh"))
+			return cmp.Or(s.rewindPlace(i), s.restartPlace(i), offence.doing("sends it on applyCh"))
 		}
 		return offence.doing("sends the request")
 	}
@@ -85,8 +85,33 @@ func (s *selection) rewindPlace(sent int) Place {
 	if w == nil || w.Stack == "" {
 		return Place{}
 	}
-	return cause(l.Stack, fmt.Sprintf("sends it on applyCh, after %s lowered %s from %s to %s",
-		phrase.Place(w.Stack), w.Name, w.Replaced().Text, w.Text))
+	conjunction := "and"
+	if s.precedesSend(w.Line, l) {
+		conjunction = "after"
+	}
+	return cause(l.Stack, fmt.Sprintf("sends it on applyCh, %s %s lowered %s from %s to %s",
+		conjunction, phrase.Place(w.Stack), w.Name, w.Replaced().Text, w.Text))
+}
+
+// restartPlace returns the line at a position together with the restored index from which it continues, if there is one.
+func (s *selection) restartPlace(sent int) Place {
+	l := &s.Lines[sent]
+	started, restarted := s.recorded.Started(l.Group, l.Server, l.Before)
+	isCommand := func(e trace.Event) bool { return e.Kind == trace.Receive && e.Server == l.Server && !e.Flag }
+	if !restarted || slices.ContainsFunc(s.Events[started:l.Before], isCommand) {
+		return Place{}
+	}
+	restored := int64(s.Events[l.Before].Index)
+	if !s.sendsSnapshot(l) {
+		restored--
+	}
+	for _, field := range []trace.StateField{trace.StateSnapshot, trace.StateApplied} {
+		w := s.value(l.Server, field, l.Before).Find(func(w *model.Write) bool { return w.Value <= restored })
+		if w != nil && w.Value == restored && w.At == s.Events[started].At {
+			return cause(l.Stack, fmt.Sprintf("sends it on applyCh. S%d had restarted with %v", l.Server, w))
+		}
+	}
+	return Place{}
 }
 
 // AfterStrayIndex adds to the place of a crash the write that had put one of the server's indexes outside its log.

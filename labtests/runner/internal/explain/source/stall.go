@@ -49,7 +49,7 @@ func (s *selection) applierPlace(at int, stall Stall) Place {
 	if applied := s.value(stall.Behind, trace.StateApplied, at); applied.AtLeast(uint64(stall.Applied) + 1) {
 		last = applied
 	}
-	place := s.placeAt(last.Pos).and(fmt.Sprintf(", but delivers nothing after index %d on applyCh", stall.Applied))
+	place := s.placeAt(last.Pos).and(fmt.Sprintf(", but delivers no valid command after index %d on applyCh", stall.Applied))
 	place.Undelivered = true
 	return place
 }

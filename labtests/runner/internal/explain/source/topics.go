@@ -37,6 +37,9 @@ func (s *selection) topicPlace(at int, step Step) Place {
 	if len(step.Servers) == 0 && step.Topic != OfRequest {
 		return Place{}
 	}
+	if step.Topic == OfSave {
+		return s.savePlace(at, step)
+	}
 	i := s.topicLine(at, step)
 	if step.Topic == OfVote && s.crashesBeforeSave(i, at) {
 		return s.placeAt(i).and(", and crashes before it saves again")
@@ -62,8 +65,6 @@ func (s *selection) topicLine(at int, step Step) int {
 	case OfLog:
 		removal := s.lastLine(at, func(i int) bool { return s.removesEntries(i) && s.inStep(i, step) })
 		return firstFound(removal, own(func(i int) bool { return changesLog(&s.Lines[i]) }))
-	case OfSave:
-		return s.saveLine(at, step)
 	case OfRequest:
 		return own(s.produces(trace.Send))
 	case OfHandler:
@@ -211,16 +212,17 @@ func (s *selection) firstCommit(index int64) int {
 	return -1
 }
 
-// saveLine returns the last save of the server that crashed last before its crash, or else the first server's.
-func (s *selection) saveLine(at int, step Step) int {
-	server := step.Servers[0]
+// savePlace returns the last save before the step's last crash, or else the first server's last save.
+func (s *selection) savePlace(at int, step Step) Place {
+	server, limit := step.Servers[0], "that"
 	for pos, e := range slices.Backward(s.Events[:max(at, 0)]) {
 		if e.Kind == trace.Kill && e.At >= step.From {
-			server, at = e.Server, pos
+			server, at, limit = e.Server, pos, "its crash"
 			break
 		}
 	}
-	return s.lastLine(at, func(i int) bool { return s.Lines[i].Server == server && s.produces(trace.Save)(i) })
+	save := s.lastLine(at, func(i int) bool { return s.Lines[i].Server == server && s.produces(trace.Save)(i) })
+	return s.placeAt(save).doing("saves its state for the last time before " + limit)
 }
 
 // repliedLine returns the line that sent the last request whose reply reached a server.
@@ -247,8 +249,6 @@ func (s *selection) placeAt(i int) Place {
 		action = fmt.Sprintf("sends S%d %s", s.Events[l.Before].Peer, phrase.Request(s.Events[l.Before].Message))
 	case s.records(l, trace.Propose):
 		action = "returns from Start"
-	case s.records(l, trace.Save):
-		action = "saves its state for the last time before that"
 	}
 	return Place{Stack: l.Stack, Action: action, Subject: fmt.Sprint("S", l.Server)}
 }

@@ -206,6 +206,8 @@ func (rf *Raft) lateTerm(term *int) {
 
 func quit(index int) { log.Fatalf("cannot take a snapshot at index %d", index) }
 
+func quitInColor() { log.Fatal("\x1b[1;31mno room for a snapshot\n\x1b[0m") }
+
 // askUnderLock is correct, although it holds the lock while it waits a moment for a vote.
 func (rf *Raft) askUnderLock(peer int, args RequestVoteArgs, votes *int) {
 	replies := make(chan RequestVoteReply, 1)
