@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// namedFrames reaches the line that decided through two helpers, such as setTerm and becomeFollower.
+// namedFrames is how many frames a report shows: enough for two helpers, such as setTerm and becomeFollower, and their caller.
 const namedFrames = 3
 
 var (
