@@ -40,7 +40,7 @@ func TestReportsFollowTheRecordedState(t *testing.T) {
 		{"the applier waits for a mutex", 2025, []string{rsm, "caller <- result", "caller <- result\nmu := new(sync.Mutex)\nmu.Lock()\nmu.Lock()"},
 			"rsm -run Basic4A", []string{`took a lock at rsm/rsm.go:\d+`}, false},
 		{"a handler rejects every request", 2025, []string{"kvraft1/server.go", "reply *rpc.PutReply) {", "reply *rpc.PutReply) {\nif args.Version > 2 {\nreply.Err = rpc.ErrWrongLeader\nreturn\n}"},
-			"kvraft -run Basic4B", []string{`\(request-repeated\)`, "`args.Version > 2` was true", `!group`}, false},
+			"kvraft -run Basic4B", []string{`\(request-repeated\)`, "Before that reply, at .*`args.Version > 2` was true", `!group`}, false},
 	} {
 		t.Run(c.name, c.run)
 	}

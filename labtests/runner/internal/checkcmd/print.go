@@ -96,7 +96,7 @@ func (report *Report) printVerdict(w io.Writer) {
 		case unsupported:
 			fmt.Fprintf(w, "%s (%v) was not checked: %s.\n", p.Part, p.part, p.Reason)
 		case unknown:
-			fmt.Fprintf(w, "%s (%v) was not checked, because the earlier parts do not get far enough: %s.\n", p.Part, p.part, p.Reason)
+			fmt.Fprintf(w, "%s (%v) was not checked, because labrun could not tell whether it is written: %s.\n", p.Part, p.part, p.Reason)
 		}
 	}
 	verdict := "FAIL"
@@ -135,7 +135,7 @@ func (s ScheduleRecord) print(w io.Writer, haveFinding bool) {
 	}
 	text := fmt.Sprintf("Random schedules: %d of %s showed a fault", s.Failed, plural(s.Runs, "run"))
 	if s.Failed > 0 && !haveFinding {
-		text += ", but no new bug"
+		text += ", but gave no new finding"
 	}
 	if s.NotReached > 0 {
 		text += fmt.Sprintf(". %d ended early (%s)", s.NotReached, s.Reason)

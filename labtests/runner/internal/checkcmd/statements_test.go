@@ -60,3 +60,15 @@ func TestRuleOfTheSameInstantIsNotCalledEarlier(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestVerdictGuessesNoCause(t *testing.T) {
+	report := &Report{
+		Parts:     []PartRecord{{Part: "2A", part: conformance.Elections, Status: unknown, Reason: "the run exceeded -timeout"}},
+		Schedules: ScheduleRecord{Runs: 4, Failed: 1},
+	}
+	for _, want := range []string{"showed a fault, but gave no new finding.", "labrun could not tell whether it is written: the run"} {
+		if text := printed(report); !strings.Contains(text, want) {
+			t.Errorf("want %q in %s", want, text)
+		}
+	}
+}

@@ -85,7 +85,7 @@ func (t *test) repeatedRequests(all bool) *finding.Finding {
 	}
 	for _, l := range slices.Backward(t.linesOf(trace.LineGuard)) {
 		if t.byID[l.Call] == k && k.arrived {
-			outcome += fmt.Sprintf(". Just before that reply, at %s, `%s` was %s", phrase.Place(l.Stack), l.Name, l.Text)
+			outcome += fmt.Sprintf(". Before that reply, at %s, `%s` was %s", phrase.Place(l.Stack), l.Name, l.Text)
 			break
 		}
 	}
