@@ -13,7 +13,7 @@ var withMutants = flag.Bool("mutants", false, "check Pontoon's mutants, which bu
 var kills = map[string]string{
 	"accept-stale-leader":    "deposed-leader-sends",
 	"ack-own-last-index":     "ack-beyond-request",
-	"boundary-term-lost":     "snapshot-of-whole-log",
+	"boundary-term-lost":     "election-after-snapshot",
 	"candidate-stays":        "candidate-meets-leader",
 	"commit-old-term":        "figure-8",
 	"commit-own-last-index":  "commit-beyond-request",
