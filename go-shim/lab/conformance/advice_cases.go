@@ -43,7 +43,7 @@ func rejectedHeartbeats(c *rig.Cluster) {
 	c.Test("%v starts again with an empty log. It keeps receiving a request of %v that does not continue that log.", empty, leader)
 	c.Boot(empty)
 	c.Repeat(r)
-	if !c.Within(heartbeat, func() bool { return empty.Term >= r.Term }) && !lacksTerm(r) {
+	if !adoptsTerm(c, empty, r.Term) && !lacksTerm(r) {
 		breaks(c, stepsDown, "%v stayed in term %d after a request of %v with the higher term %d.", empty, empty.Term, leader, r.Term)
 	}
 	c.AppliesIf(empty.Term == r.Term, "a request could not be recognized as a heartbeat")

@@ -33,6 +33,12 @@ func lastHeartbeat(c *rig.Cluster, leader, to *rig.Server) *rig.Request {
 	return requests[len(requests)-1]
 }
 
+// termOf prefers a request's own field to r.Term, which is too low if the sender's GetState was blocked.
+func termOf(r *rig.Request) int {
+	sent, _ := r.TermField()
+	return max(sent, r.Term)
+}
+
 func lacksTerm(r *rig.Request) bool {
 	_, known := r.TermField()
 	return !known

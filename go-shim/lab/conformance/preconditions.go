@@ -65,7 +65,7 @@ func requireTimeout(c *rig.Cluster, s *rig.Server, hasSent func() bool) {
 // requireNoLeader is for candidates whose requests or replies are all lost or held.
 func requireNoLeader(c *rig.Cluster, candidates ...*rig.Server) {
 	for _, s := range candidates {
-		inTerm := func(r *rig.Request) bool { return r.Term >= s.Term }
+		inTerm := func(r *rig.Request) bool { return lacksTerm(r) || termOf(r) >= s.Term }
 		mayHaveVoted := func(peer *rig.Server) bool { // a vote may also travel in an RPC of its own
 			isVote := func(r *rig.Request) bool { return r.Handled && inTerm(r) }
 			return hasReply(c, s, peer, inTerm) || slices.ContainsFunc(c.Requests(peer, s), isVote)
@@ -73,8 +73,19 @@ func requireNoLeader(c *rig.Cluster, candidates ...*rig.Server) {
 		if s.Leads && !slices.ContainsFunc(without(c.Servers, s), mayHaveVoted) {
 			breaks(c, needsMajority, "%v became the leader of term %d, in which it had received no vote.", s, s.Term)
 		}
-		c.Require(!s.Leads, "a server led without votes")
+		c.Require(!s.Leads, "a candidate was elected too early")
 	}
+}
+
+// adoptsTerm reports whether a server soon reaches a term. Its term is unknown while GetState is blocked, so a
+// negative result needs a new call.
+func adoptsTerm(c *rig.Cluster, s *rig.Server, term int) bool {
+	if !c.Within(heartbeat, func() bool { return s.Term >= term }) {
+		c.Refresh(s)
+		c.Sleep(instant) // for the other goroutines that waited for its lock
+		c.Refresh(s)
+	}
+	return s.Term >= term
 }
 
 // requireTerm waits until a server has adopted the term of a leader whose requests reach it.
@@ -87,7 +98,7 @@ func requireTerm(c *rig.Cluster, leader, s *rig.Server, isFollower func() bool, 
 		sent, _ := r.TermField()
 		return r.Handled && r.ByLeader && sent == term
 	})
-	if wasHandled && !c.Within(heartbeat, func() bool { return s.Term >= term }) {
+	if wasHandled && !adoptsTerm(c, s, term) {
 		breaks(c, stepsDown, "%v stayed in term %d after a request of %v with the higher term %d.", s, s.Term, leader, term)
 	}
 	c.Require(false, reason)
@@ -102,13 +113,13 @@ func requireCandidateAdopts(c *rig.Cluster, r *rig.Request, hasAdopted func() bo
 		return
 	}
 	loseHeld(c, s)
-	if carriesItsTerm(r) && !c.Within(heartbeat, func() bool { return s.Term >= r.Term }) {
+	if carriesItsTerm(r) && !adoptsTerm(c, s, r.Term) {
 		breaks(c, stepsDown, "%v stayed in term %d after a vote request of %v with the higher term %d.", s, s.Term, r.From, r.Term)
 	}
 	c.Require(false, "a candidate did not adopt a higher term")
 }
 
-// carriesItsTerm is false for a request that was delayed before Call, and so is of an earlier term than its sender.
+// carriesItsTerm is false for a request that was delayed before Call, or whose sender's GetState was blocked.
 func carriesItsTerm(r *rig.Request) bool {
 	sent, known := r.TermField()
 	return !known || sent == r.Term

@@ -49,7 +49,7 @@ func (d *delayedCalls) answer(reserved int) *rig.Request {
 	r := d.calls[len(d.calls)-1]
 	d.calls = d.calls[:len(d.calls)-1]
 	d.c.Refresh(d.peer)
-	d.terms[r] = max(d.peer.Term, r.Term)
+	d.terms[r] = max(d.peer.Term, termOf(r))
 	d.c.Require(d.c.HoldReply(r), "a handler did not return")
 	return r
 }
@@ -62,14 +62,14 @@ func (d *delayedCalls) arrive(replies ...*rig.Request) {
 			continue
 		}
 		before, led := s.Term, s.Leads
-		c.Test("%v is in term %d when the reply to its request of term %d arrives, from %v in term %d.", s, before, r.Term, d.peer, d.terms[r])
+		c.Test("%v is in term %d when the reply to its request of term %d arrives, from %v in term %d.", s, before, termOf(r), d.peer, d.terms[r])
 		c.Release(r)
 		c.Sleep(instant)
 		c.Refresh(s)
 		if led && d.terms[r] <= before {
 			checkStillLeads(c, s, before)
 		}
-		if !led && r.Term < before {
+		if !led && termOf(r) < before {
 			c.Expect(!s.Leads, "%v became the leader of term %d, in which no server had received its vote request.", s, s.Term)
 		}
 	}
@@ -161,7 +161,7 @@ func higherTermVoteReply(c *rig.Cluster) {
 	c.Boot(s)
 	isHandled := func(r *rig.Request) bool { return r.Handled }
 	requireTimeout(c, s, func() bool { return slices.ContainsFunc(c.Requests(s, peer), isHandled) })
-	adopted := c.Within(heartbeat, func() bool { return s.Term >= term })
+	adopted := adoptsTerm(c, s, term)
 	c.Expect(adopted, "%v stayed in term %d after a reply to its vote request from a server in term %d.", s, s.Term, term)
 }
 

@@ -169,7 +169,7 @@ func outdatedCandidateTerm(c *rig.Cluster) {
 	r := outdatedRequest(c, behind, current)
 	c.Test("%v receives a vote request of %v, whose term is higher and whose log is shorter.", current, behind)
 	c.Repeat(r)
-	c.Expect(c.Within(heartbeat, func() bool { return current.Term >= r.Term }),
+	c.Expect(adoptsTerm(c, current, r.Term),
 		"%v stayed in term %d after a vote request of %v with the higher term %d.", current, current.Term, behind, r.Term)
 }
 

@@ -72,3 +72,11 @@ func TestVerdictGuessesNoCause(t *testing.T) {
 		}
 	}
 }
+
+// This Raft is slow but safe. While it holds its lock, GetState cannot report its term.
+func TestBlockedGetStateLeavesTheTermUnknown(t *testing.T) {
+	report := reportOf(t, "candidate-sleeps-with-lock", "^late-vote|higher-term-vote-reply")
+	if len(report.Findings)+len(report.Advice) > 0 || strings.Contains(printed(report), "without votes") {
+		t.Error("want no finding, no advice, and no claim that votes were missing")
+	}
+}
