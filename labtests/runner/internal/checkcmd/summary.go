@@ -78,7 +78,7 @@ func summaryLines(bugs []*Finding, repeats int, advice []*Finding, room int) []s
 	if len(bugs) > 0 {
 		lines = []string{"Summary. One bug can cause several entries, so fix the first and check again."}
 		if repeats > 0 {
-			lines[0] += fmt.Sprintf(" (%s left out)", plural(repeats, "duplicate"))
+			lines[0] += fmt.Sprintf(" (%s left out)", plural(repeats, "likely duplicate"))
 		}
 		lines = append(lines, bugs[0].entry(entryNumber(1), fullForm)...)
 		bugs = bugs[1:]

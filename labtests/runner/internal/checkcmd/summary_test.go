@@ -106,9 +106,9 @@ func TestSummaryNamesTheLine(t *testing.T) {
 		{"start-asks-before-lock", "deposed-before-lock", `bugs.go:\d+ < raft.go:\d+ is the Lock before which .* does not hold the lock`},
 		{"reads-log-after-relock", "compacted-before-lock", `termAt .* panics\. .* began to hold goroutines that reach Lock at bugs.go:\d+.* does not hold the lock`},
 		{"sends-after-stepping-down", "deposed-before-lock", `append.go:\d+ .* sends the request`},
-		{"wrong-snapshot-index", "install-prefix|from-restarted", `1 duplicate left out.* raft.go:\d+ applier.* sends it on applyCh`},
+		{"wrong-snapshot-index", "install-prefix|from-restarted", `1 likely duplicate left out.* raft.go:\d+ applier.* sends it on applyCh`},
 		// Two bugs can show at the same line, so the second is no duplicate.
-		{"install-drops-data+snapshot-not-read", "install-from-", `\(1 duplicate left out\)`},
+		{"install-drops-data+snapshot-not-read", "install-from-", `\(1 likely duplicate left out\)`},
 	} {
 		report, err := raft.check(t, "BUG="+c.bug, "-run", c.scenarios, "-count", "2")
 		if err != nil {

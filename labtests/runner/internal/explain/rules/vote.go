@@ -131,7 +131,7 @@ func itself(server, other int) string {
 }
 
 var UpToDateLog = finding.Rule{
-	ID: "up-to-date-log", Title: "A RequestVote with an outdated last entry was granted",
+	ID: "up-to-date-log", Title: "A RequestVote was granted although the voter had reported a later last entry",
 	Section: "§5.4.1, Figure 2 (RequestVote 2)",
 	Says:    "A server votes only for a candidate whose log is at least as up to date as its own.",
 	Read:    finding.PageVotes,
@@ -181,7 +181,7 @@ func describeVoterLoss(c *model.Cluster, voter *model.Server, k *model.Call) str
 }
 
 var staleVotes = finding.Rule{
-	ID: "stale-replies", Title: "A server acted as leader without a majority, after a late vote from an older term",
+	ID: "stale-replies", Title: "A server acted as leader without a majority, and had received a vote for an older term",
 	Section: "§5.2, Figure 2 (Rules for Servers, Candidates)",
 	Says:    "A candidate counts only votes for its current term.",
 	Read:    finding.PageVotes,
