@@ -18,7 +18,7 @@ func (d *Decoded) Unchecked(counting Indexes, notify func(key, notice string)) {
 		return
 	}
 	if counting.Misfit != "" {
-		notify("indexes", "The values of "+counting.Misfit+" in this Raft's messages do not count as labrun expects, so some rules about logs and commits were not checked. "+
+		notify("indexes", "The values of "+counting.Misfit+" in this Raft's messages do not fit the indexes that labrun expects, so some rules about logs and commits were not checked. "+
 			"Start must count from 1, and messages must use absolute log indexes that count from 1 or from 0.")
 	}
 	if d.termless {
