@@ -33,8 +33,10 @@ if [ -n "$symbols" ]; then
   "${tools}ld" -r --gc-sections $symbols -o "$work/all.o" "$in"
   # ld leaves the undefined symbols of the code that it dropped, and makes the weak ones strong. A shared library
   # that embeds this one would require them all. Rust's functions keep their names, for profiles and backtraces.
-  "${tools}objcopy" --strip-unneeded -R .llvmbc -R .llvmcmd -w -K '_ZN*' -K '_R*' --keep-global-symbol='pontoon_*' \
-    "$work/all.o" "$work/pontoon.o"
+  # A linker merges section groups by name, even if their symbols are local. Every Rust library has one for the pointer
+  # to its personality routine, and the library that lost its group would crash at a panic.
+  "${tools}objcopy" --strip-unneeded -R .group -R .llvmbc -R .llvmcmd -w -K '_ZN*' -K '_R*' \
+    --keep-global-symbol='pontoon_*' "$work/all.o" "$work/pontoon.o"
   "${tools}ar" crsD "$work/library" "$work/pontoon.o"
 elif ! "${tools}strip" -S -o "$work/library" "$in" 2>"$work/log"; then
   echo "${out##*/} keeps its debug information: $(tail -n 1 "$work/log")" >&2
