@@ -1,14 +1,14 @@
 //! A store's directory on the real file system.
 
-use std::fs;
-use std::io;
+use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::{fs, io, iter};
 
 use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, Stat};
 use rustix::fs::{chmodat, fstat, openat, renameat, stat, statat, unlinkat};
-use rustix::io::Errno;
+use rustix::io::{Errno, fcntl_dupfd_cloexec, retry_on_intr};
 
 use crate::files::Folder;
 use crate::{manifest, segment_names};
@@ -164,8 +164,10 @@ impl Directory {
     }
 
     fn open_with(&self, name: &str, flags: OFlags) -> io::Result<fs::File> {
-        let open = || openat(&*self.held(), name, flags | OFlags::CLOEXEC, FILE_MODE);
-        Ok(rustix::io::retry_on_intr(open)?.into())
+        let held = self.held();
+        // Another thread could print into the file before it is moved, so occupy the closed standard descriptors.
+        let _fillers: Vec<_> = iter::from_fn(|| fcntl_dupfd_cloexec(&*held, 0).ok().filter(is_standard)).collect();
+        open_above_stderr(|| openat(&*held, name, flags | OFlags::CLOEXEC, FILE_MODE))
     }
 
     fn open_or_create(&self, name: &str) -> io::Result<fs::File> {
@@ -191,7 +193,17 @@ impl Directory {
 
 fn open_directory(path: &Path) -> io::Result<fs::File> {
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
-    Ok(rustix::io::retry_on_intr(|| openat(CWD, path, flags, Mode::empty()))?.into())
+    open_above_stderr(|| openat(CWD, path, flags, Mode::empty()))
+}
+
+/// A program that has closed a standard descriptor may still print to it, or replace it. `try_clone` skips all three.
+fn open_above_stderr(open: impl FnMut() -> Result<OwnedFd, Errno>) -> io::Result<fs::File> {
+    let file = retry_on_intr(open)?;
+    Ok(if is_standard(&file) { file.try_clone()? } else { file }.into())
+}
+
+fn is_standard(file: &OwnedFd) -> bool {
+    file.as_raw_fd() <= 2
 }
 
 /// An open file that cannot be examined counts as the same, because nothing shows that it was replaced.
