@@ -1,22 +1,24 @@
 //! A store's directory on the real file system.
 
+use std::io::{self, Seek, SeekFrom};
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, fchown};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::{fs, io, iter};
+use std::{fs, iter, process};
 
 use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, Stat};
 use rustix::fs::{chmodat, fstat, openat, renameat, stat, statat, unlinkat};
 use rustix::io::{Errno, fcntl_dupfd_cloexec, retry_on_intr};
 
-use crate::files::Folder;
-use crate::{manifest, segment_names};
+use crate::{Error, Folder, manifest, segment_names};
 
 pub(crate) const LOCK_NAME: &str = "lock";
 /// Only the owner has access to a store.
 const FILE_MODE: Mode = Mode::RUSR.union(Mode::WUSR);
 const DIRECTORY_MODE: u32 = 0o700;
+const OUTDATED: &str = "another process has used the store since a fork: let only one process save to it";
 
 /// A directory of the file system, which is locked against other users of the store until this
 /// value is dropped.
@@ -31,12 +33,17 @@ pub struct Directory {
     /// `None` only for a read-only directory without a lock file.
     lock: Option<fs::File>,
     is_read_only: bool,
+    // A fork copies this value, but shares the lock and its file's offset. That offset counts the writes of all copies,
+    // so one that knows of fewer is outdated. Among current copies, only the last writer's process closes the store.
+    // Another store can then write without this count, so a new writer locks again and checks the files.
+    known_writes: AtomicU64,
+    last_writer: AtomicU32,
 }
 
 impl Drop for Directory {
     fn drop(&mut self) {
         // Closing the file is not enough: a child process shares the lock between fork and exec.
-        if let Some(lock) = &self.lock {
+        if let Some(lock) = self.lock.as_ref().filter(|_| self.is_last_writer()) {
             let _ = lock.unlock();
         }
     }
@@ -110,6 +117,8 @@ impl Directory {
             path,
             lock: None,
             is_read_only: false,
+            known_writes: 0.into(),
+            last_writer: process::id().into(),
         })
     }
 
@@ -119,6 +128,18 @@ impl Directory {
             false => file.try_lock()?,
         }
         self.lock = Some(file);
+        Ok(())
+    }
+
+    /// Adds to the shared count of writes, and fails if this copy is outdated.
+    fn count_writes(&self, added: u32) -> io::Result<()> {
+        let expected = self.known_writes.load(Relaxed) + u64::from(added);
+        let advance = |mut lock: &fs::File| lock.seek(SeekFrom::Current(added.into())).ok();
+        match self.lock.as_ref().and_then(advance) {
+            Some(writes) if writes > expected => return Err(io::Error::other(OUTDATED)),
+            Some(writes) => self.known_writes.store(writes, Relaxed),
+            None => {} // a file system that cannot seek still works, without this guard
+        }
         Ok(())
     }
 
@@ -262,6 +283,7 @@ impl Folder for Directory {
     }
 
     fn create(&self, name: &str) -> io::Result<fs::File> {
+        self.count_writes(0)?; // a daemon's first save can overtake its parent's close
         match self.create_new(name) {
             // A file that another user left is replaced, and so is a link, whose target is not the store's.
             // The first manifest stays: see `Directory::open`.
@@ -280,6 +302,7 @@ impl Folder for Directory {
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
+        self.count_writes(0)?;
         let held = self.held();
         Ok(renameat(&*held, from, &*held, to)?)
     }
@@ -294,5 +317,22 @@ impl Folder for Directory {
 
     fn is_replaced(&self, name: &str, file: &fs::File) -> bool {
         self.stat(name).is_ok_and(|found| !is_same(&found, file))
+    }
+
+    fn become_writer(&self, have_files_changed: &dyn Fn() -> Result<bool, Error>) -> Result<(), Error> {
+        let failed = |error| Error::io("write", self.name())(error);
+        self.count_writes(0).map_err(failed)?; // an outdated copy must not outdate the current one
+        self.count_writes(1).map_err(failed)?;
+        if self.last_writer.load(Relaxed) != process::id() {
+            if self.lock.as_ref().is_some_and(|lock| lock.try_lock().is_err()) || have_files_changed()? {
+                return Err(failed(io::Error::other(OUTDATED)));
+            }
+            self.last_writer.store(process::id(), Relaxed);
+        }
+        Ok(())
+    }
+
+    fn is_last_writer(&self) -> bool {
+        self.last_writer.load(Relaxed) == process::id() && self.count_writes(0).is_ok()
     }
 }

@@ -29,6 +29,14 @@ pub trait Folder {
     fn is_replaced(&self, _name: &str, _file: &Self::File) -> bool {
         false
     }
+    #[doc(hidden)]
+    fn become_writer(&self, _files_changed: &dyn Fn() -> Result<bool, crate::Error>) -> Result<(), crate::Error> {
+        Ok(())
+    }
+    #[doc(hidden)]
+    fn is_last_writer(&self) -> bool {
+        true
+    }
 }
 
 pub(crate) type ConcurrentFile<F> = Box<dyn Borrow<F> + Send + Sync + RefUnwindSafe>;

@@ -5,8 +5,9 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use super::{Segment, Store};
 use crate::error::Error;
-use crate::files::Folder;
+use crate::files::{File, Folder};
 use crate::manifest::{self, Manifest, path};
+use crate::record::{HEAD_BYTES, Head};
 
 impl<F: Folder> Store<F> {
     /// Checks that the directory still has the files from which the store would be opened again. The
@@ -56,5 +57,18 @@ impl<F: Folder> Store<F> {
             Some(found) if !is_own(&found) => replaced(manifest::NAME),
             _ => Ok(()),
         }
+    }
+
+    /// Whether another store has appended a record, changed the segments or removed a spare file.
+    pub(super) fn have_files_changed(&self) -> Result<bool, Error> {
+        let has_next_record = self.segments.last().is_some_and(|last| {
+            let mut head = [0; HEAD_BYTES];
+            let read = last.file.with(|file| file.read_at(self.end, &mut head));
+            read.is_ok() && Head::parse(&head, self.end as usize, self.home(last)).is_some()
+        });
+        let own = self.segments.iter().map(|segment| segment.at);
+        let has_other_segments = Manifest::peek(&self.folder)?.is_some_and(|found| own.ne(found.segments));
+        let is_removed = |spare: &Segment<F::File>| self.folder.open(&spare.at.file_name()).is_err();
+        Ok(has_next_record || has_other_segments || self.free.iter().any(is_removed))
     }
 }

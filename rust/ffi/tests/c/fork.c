@@ -1,0 +1,201 @@
+/* A process forks while its store is open. Whichever copy is saved or closed, no acknowledged entry is lost. */
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#include "journal.h"
+
+typedef PontoonStatus (*Action)(void);
+
+static pid_t child;
+static int to_child;
+
+/* Forks a child, which runs the actions that in_child sends. */
+static void start_child(void) {
+    int ends[2];
+    Action action;
+    CHECK(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0);
+    child = fork();
+    CHECK(child >= 0);
+    to_child = ends[0];
+    close(ends[child == 0 ? 0 : 1]);
+    if (child != 0) return;
+    while (read(ends[1], &action, sizeof action) == sizeof action) {
+        PontoonStatus status = action();
+        CHECK(write(ends[1], &status, sizeof status) == sizeof status);
+    }
+    close_store(); /* as an exit handler would */
+    _exit(0);
+}
+
+static void begin_in_child(Action action) { CHECK(write(to_child, &action, sizeof action) == sizeof action); }
+
+static PontoonStatus result_of_child(void) {
+    PontoonStatus status;
+    CHECK(read(to_child, &status, sizeof status) == sizeof status);
+    return status;
+}
+
+static PontoonStatus in_child(Action action) {
+    begin_in_child(action);
+    return result_of_child();
+}
+
+static void end_child(void) {
+    int status;
+    close(to_child);
+    CHECK(waitpid(child, &status, 0) == child && status == 0);
+}
+
+static PontoonStatus expect_outdated(void) {
+    CHECK_STATUS(PONTOON_ERR_STORAGE, append());
+    CHECK(strstr(message, "since a fork") != NULL);
+    CHECK_STATUS(PONTOON_ERR_STORAGE, pontoon_store_drop(store, 1, NULL, 0));
+    return PONTOON_OK;
+}
+
+static int is_locked(void) { return pontoon_store_check("store", message, sizeof message, NULL) == PONTOON_ERR_BUSY; }
+
+/* The last record that the manifest calls durable, if it is below 256. */
+static int marked_record(void) {
+    uint8_t fields[4][8];
+    FILE *manifest = fopen("store/manifest", "rb");
+    CHECK(manifest != NULL && fread(fields, sizeof fields, 1, manifest) == 1 && fclose(manifest) == 0);
+    return fields[3][0];
+}
+
+static void idle_child_leaves_the_lock(void) {
+    start_child();
+    OK(in_child(close_store));
+    end_child();
+    CHECK(is_locked());
+    OK(append());
+    OK(close_store());
+    CHECK(marked_record() == 2);
+}
+
+static void outdated_child_leaves_the_manifest(void) {
+    start_child();
+    OK(append_segment());
+    OK(in_child(close_store));
+    end_child();
+    CHECK(entries_after_crash() == acknowledged && is_locked());
+    OK(close_store());
+}
+
+static void outdated_child_cannot_save(void) {
+    start_child();
+    OK(append());
+    OK(in_child(expect_outdated));
+    end_child();
+    OK(append());
+    CHECK(entries_after_crash() == 3 && is_locked());
+    OK(close_store());
+}
+
+static void outdated_parent_cannot_save(void) {
+    start_child();
+    OK(in_child(append));
+    OK(expect_outdated());
+    CHECK_STATUS(PONTOON_ERR_STORAGE, close_store());
+    OK(in_child(append));
+    CHECK(entries_after_crash() == 3 && is_locked());
+    end_child();
+}
+
+static void daemon_saves_before_its_parent_closes(void) {
+    start_child();
+    OK(in_child(append_segment));
+    OK(close_store());
+    CHECK(entries_after_crash() == 1 + ENTRIES_PER_SEGMENT && is_locked());
+    end_child();
+    CHECK(marked_record() == 1 + ENTRIES_PER_SEGMENT);
+}
+
+static void daemon_saves_after_its_parent_closes(void) {
+    start_child();
+    OK(close_store());
+    OK(in_child(append));
+    CHECK(is_locked());
+    end_child();
+    CHECK(marked_record() == 2);
+}
+
+/* Both calls succeed, however they interleave. */
+static void daemon_saves_while_its_parent_closes(void) {
+    start_child();
+    begin_in_child(append);
+    OK(close_store());
+    OK(result_of_child());
+    CHECK(entries_after_crash() == 2);
+    end_child();
+    CHECK(marked_record() == 2);
+}
+
+static void child_reopens_while_its_parent_waits(void) {
+    start_child();
+    OK(in_child(append));
+    OK(in_child(close_store));
+    OK(in_child(open_store));
+    OK(in_child(append_segment));
+    OK(close_store());
+    CHECK(entries_after_crash() == 2 + ENTRIES_PER_SEGMENT && is_locked());
+    end_child();
+}
+
+static void reopen_beside_child(void) {
+    start_child();
+    OK(close_store());
+    OK(open_store());
+}
+
+static void child_cannot_save_beside_a_new_owner(void) {
+    reopen_beside_child();
+    OK(in_child(expect_outdated));
+    end_child();
+    CHECK(is_locked());
+    OK(close_store());
+}
+
+static void child_cannot_overwrite_a_later_record(void) {
+    reopen_beside_child();
+    OK(append());
+    OK(close_store());
+    OK(in_child(expect_outdated));
+    end_child();
+    CHECK(entries_after_crash() == acknowledged);
+}
+
+static void child_cannot_overwrite_a_later_segment(void) {
+    while (acknowledged < ENTRIES_PER_SEGMENT) OK(append());
+    child_cannot_overwrite_a_later_record();
+}
+
+/* Opening a store removes its spare files. */
+static void child_cannot_reuse_a_removed_file(void) {
+    for (int i = 0; i < 4; i++) OK(append_segment());
+    OK(pontoon_store_drop(store, 1, NULL, 0));
+    acknowledged = 0;
+    OK(append_segment());
+    reopen_beside_child();
+    OK(close_store());
+    OK(in_child(expect_outdated));
+    end_child();
+    CHECK(entries_after_crash() == acknowledged);
+}
+
+int main(void) {
+    with_new_store(idle_child_leaves_the_lock);
+    with_new_store(outdated_child_leaves_the_manifest);
+    with_new_store(outdated_child_cannot_save);
+    with_new_store(outdated_parent_cannot_save);
+    with_new_store(daemon_saves_before_its_parent_closes);
+    with_new_store(daemon_saves_after_its_parent_closes);
+    for (int i = 0; i < 5; i++) with_new_store(daemon_saves_while_its_parent_closes);
+    with_new_store(child_reopens_while_its_parent_waits);
+    with_new_store(child_cannot_save_beside_a_new_owner);
+    with_new_store(child_cannot_overwrite_a_later_record);
+    with_new_store(child_cannot_overwrite_a_later_segment);
+    with_new_store(child_cannot_reuse_a_removed_file);
+    puts("fork: ok");
+    return 0;
+}
