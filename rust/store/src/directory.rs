@@ -18,6 +18,8 @@ pub(crate) const LOCK_NAME: &str = "lock";
 /// Only the owner has access to a store.
 const FILE_MODE: Mode = Mode::RUSR.union(Mode::WUSR);
 const DIRECTORY_MODE: u32 = 0o700;
+const WRITE_STEP: u64 = 2;
+const UNLOCK_STEP: u64 = 1;
 const OUTDATED: &str = "another process has used the store since a fork: let only one process save to it";
 
 /// A directory of the file system, which is locked against other users of the store until this
@@ -33,10 +35,10 @@ pub struct Directory {
     /// `None` only for a read-only directory without a lock file.
     lock: Option<fs::File>,
     is_read_only: bool,
-    // A fork copies this value, but shares the lock and its file's offset. That offset counts the writes of all copies,
-    // so one that knows of fewer is outdated. Among current copies, only the last writer's process closes the store.
-    // Another store can then write without this count, so a new writer locks again and checks the files.
-    known_writes: AtomicU64,
+    // A fork copies this value, but shares the lock and its file's offset. Each write advances that offset, so a copy
+    // that lags by a write is outdated. Only the last writer's process closes the store. Its unlock leaves a smaller
+    // step, which makes the next writer lock again and check the files, because another store may have opened them.
+    known_offset: AtomicU64,
     last_writer: AtomicU32,
 }
 
@@ -44,7 +46,7 @@ impl Drop for Directory {
     fn drop(&mut self) {
         // Closing the file is not enough: a child process shares the lock between fork and exec.
         if let Some(lock) = self.lock.as_ref().filter(|_| self.is_last_writer()) {
-            let _ = lock.unlock();
+            let _ = lock.unlock().and_then(|()| self.advance_offset(UNLOCK_STEP));
         }
     }
 }
@@ -117,7 +119,7 @@ impl Directory {
             path,
             lock: None,
             is_read_only: false,
-            known_writes: 0.into(),
+            known_offset: 0.into(),
             last_writer: process::id().into(),
         })
     }
@@ -131,16 +133,14 @@ impl Directory {
         Ok(())
     }
 
-    /// Adds to the shared count of writes, and fails if this copy is outdated.
-    fn count_writes(&self, added: u32) -> io::Result<()> {
-        let expected = self.known_writes.load(Relaxed) + u64::from(added);
-        let advance = |mut lock: &fs::File| lock.seek(SeekFrom::Current(added.into())).ok();
-        match self.lock.as_ref().and_then(advance) {
-            Some(writes) if writes > expected => return Err(io::Error::other(OUTDATED)),
-            Some(writes) => self.known_writes.store(writes, Relaxed),
-            None => {} // a file system that cannot seek still works, without this guard
+    /// Returns the new offset of the lock file, or fails if this copy is outdated. A step of 0 only checks that.
+    fn advance_offset(&self, step: u64) -> io::Result<u64> {
+        let known = self.known_offset.load(Relaxed);
+        let seek = |mut lock: &fs::File| lock.seek(SeekFrom::Current(step as i64)).ok();
+        match self.lock.as_ref().and_then(seek) {
+            Some(offset) if offset >= known + step + WRITE_STEP => Err(io::Error::other(OUTDATED)),
+            offset => Ok(offset.unwrap_or(known)), // a file system that cannot seek works without this guard
         }
-        Ok(())
     }
 
     fn held(&self) -> MutexGuard<'_, fs::File> {
@@ -187,7 +187,8 @@ impl Directory {
     fn open_with(&self, name: &str, flags: OFlags) -> io::Result<fs::File> {
         let held = self.held();
         // Another thread could print into the file before it is moved, so occupy the closed standard descriptors.
-        let _fillers: Vec<_> = iter::from_fn(|| fcntl_dupfd_cloexec(&*held, 0).ok().filter(is_standard)).collect();
+        let fill = || fcntl_dupfd_cloexec(&*held, 0).ok().filter(|copy| copy.as_raw_fd() <= 2);
+        let _fillers: Vec<_> = iter::from_fn(fill).collect();
         open_above_stderr(|| openat(&*held, name, flags | OFlags::CLOEXEC, FILE_MODE))
     }
 
@@ -220,11 +221,7 @@ fn open_directory(path: &Path) -> io::Result<fs::File> {
 /// A program that has closed a standard descriptor may still print to it, or replace it. `try_clone` skips all three.
 fn open_above_stderr(open: impl FnMut() -> Result<OwnedFd, Errno>) -> io::Result<fs::File> {
     let file = retry_on_intr(open)?;
-    Ok(if is_standard(&file) { file.try_clone()? } else { file }.into())
-}
-
-fn is_standard(file: &OwnedFd) -> bool {
-    file.as_raw_fd() <= 2
+    Ok(if file.as_raw_fd() <= 2 { file.try_clone()? } else { file }.into())
 }
 
 /// An open file that cannot be examined counts as the same, because nothing shows that it was replaced.
@@ -283,7 +280,7 @@ impl Folder for Directory {
     }
 
     fn create(&self, name: &str) -> io::Result<fs::File> {
-        self.count_writes(0)?; // a daemon's first save can overtake its parent's close
+        self.advance_offset(0)?; // a daemon's first save can overtake its parent's close
         match self.create_new(name) {
             // A file that another user left is replaced, and so is a link, whose target is not the store's.
             // The first manifest stays: see `Directory::open`.
@@ -302,7 +299,8 @@ impl Folder for Directory {
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        self.count_writes(0)?;
+        self.advance_offset(0)?;
+        self.last_writer.store(process::id(), Relaxed); // a `Folder` that wraps this one does not call `become_writer`
         let held = self.held();
         Ok(renameat(&*held, from, &*held, to)?)
     }
@@ -321,18 +319,18 @@ impl Folder for Directory {
 
     fn become_writer(&self, have_files_changed: &dyn Fn() -> Result<bool, Error>) -> Result<(), Error> {
         let failed = |error| Error::io("write", self.name())(error);
-        self.count_writes(0).map_err(failed)?; // an outdated copy must not outdate the current one
-        self.count_writes(1).map_err(failed)?;
-        if self.last_writer.load(Relaxed) != process::id() {
-            if self.lock.as_ref().is_some_and(|lock| lock.try_lock().is_err()) || have_files_changed()? {
-                return Err(failed(io::Error::other(OUTDATED)));
-            }
-            self.last_writer.store(process::id(), Relaxed);
+        let before = self.advance_offset(0).map_err(failed)?;
+        let was_unlocked = before > self.known_offset.load(Relaxed);
+        if was_unlocked && (self.lock.iter().any(|lock| lock.try_lock().is_err()) || have_files_changed()?) {
+            return Err(failed(io::Error::other(OUTDATED)));
         }
+        let after = self.advance_offset(WRITE_STEP).map_err(failed)?;
+        self.known_offset.store(after.min(before + WRITE_STEP), Relaxed); // the next write sees an unlock in between
+        self.last_writer.store(process::id(), Relaxed);
         Ok(())
     }
 
     fn is_last_writer(&self) -> bool {
-        self.last_writer.load(Relaxed) == process::id() && self.count_writes(0).is_ok()
+        self.last_writer.load(Relaxed) == process::id() && self.advance_offset(0).is_ok()
     }
 }

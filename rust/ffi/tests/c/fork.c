@@ -1,4 +1,5 @@
 /* A process forks while its store is open. Whichever copy is saved or closed, no acknowledged entry is lost. */
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 
@@ -111,6 +112,26 @@ static void daemon_saves_before_its_parent_closes(void) {
     CHECK(marked_record() == 1 + ENTRIES_PER_SEGMENT);
 }
 
+static PontoonStatus append_without_descriptors(void) {
+    struct rlimit usual, none;
+    CHECK(getrlimit(RLIMIT_NOFILE, &usual) == 0);
+    none = usual;
+    none.rlim_cur = 0;
+    CHECK(setrlimit(RLIMIT_NOFILE, &none) == 0);
+    PontoonStatus status = append();
+    CHECK(setrlimit(RLIMIT_NOFILE, &usual) == 0);
+    return status;
+}
+
+/* A daemon may have given up the rights or the descriptors that it would need. */
+static void daemon_opens_no_file_to_take_over(void) {
+    start_child();
+    OK(in_child(append_without_descriptors));
+    OK(close_store());
+    CHECK(entries_after_crash() == 2 && is_locked());
+    end_child();
+}
+
 static void daemon_saves_after_its_parent_closes(void) {
     start_child();
     OK(close_store());
@@ -189,6 +210,7 @@ int main(void) {
     with_new_store(outdated_child_cannot_save);
     with_new_store(outdated_parent_cannot_save);
     with_new_store(daemon_saves_before_its_parent_closes);
+    with_new_store(daemon_opens_no_file_to_take_over);
     with_new_store(daemon_saves_after_its_parent_closes);
     for (int i = 0; i < 5; i++) with_new_store(daemon_saves_while_its_parent_closes);
     with_new_store(child_reopens_while_its_parent_waits);

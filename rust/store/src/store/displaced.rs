@@ -68,7 +68,8 @@ impl<F: Folder> Store<F> {
         });
         let own = self.segments.iter().map(|segment| segment.at);
         let has_other_segments = Manifest::peek(&self.folder)?.is_some_and(|found| own.ne(found.segments));
-        let is_removed = |spare: &Segment<F::File>| self.folder.open(&spare.at.file_name()).is_err();
-        Ok(has_next_record || has_other_segments || self.free.iter().any(is_removed))
+        let mut spares = self.free.iter().map(|spare| self.folder.open(&spare.at.file_name()));
+        let lacks_spare = spares.any(|opened| opened.is_err_and(|error| error.kind() == ErrorKind::NotFound));
+        Ok(has_next_record || has_other_segments || lacks_spare)
     }
 }
