@@ -31,7 +31,7 @@ func (s *settings) logReserveMax() uint64 {
 // logLimit includes the size of the state, because the log grows while a snapshot is written. It has
 // room for what arrived during a Restore, or the server would fall behind and restore again.
 func (r *replica) logLimit() uint64 {
-	return sum(max(r.logBytesKept(), r.snapshots.carried), r.backlogBytesMax, r.snapshots.files.Largest())
+	return sum(max(r.logBytesKept(), r.snapshots.restoreGrowth), r.backlogBytesMax, r.snapshots.files.Largest())
 }
 
 // logRoom says whether a log has room for more entries.

@@ -124,9 +124,9 @@ func (n *Node) checkReplacement(ctx context.Context, old uint64, m Member, chang
 	}
 	for last := n.State().LastIndex; ; {
 		n.mu.Lock()
-		isCurrent, err := n.replica.replacementError(old, m, change, last)
+		isFinal, err := n.replica.replacementError(old, m, change, last)
 		n.mu.Unlock()
-		if isCurrent || err == nil {
+		if isFinal || err == nil {
 			return err
 		}
 		if ended := pause(ctx, changePause); ended != nil {
@@ -135,9 +135,9 @@ func (n *Node) checkReplacement(ctx context.Context, old uint64, m Member, chang
 	}
 }
 
-// replacementError checks a replacement against the present members. isCurrent is false if the
-// leader has yet to apply its log up to last.
-func (r *replica) replacementError(old uint64, m Member, change *core.Change, last uint64) (isCurrent bool, err error) {
+// replacementError checks a replacement against the present members. isFinal is false only if those
+// members cause the error and may be outdated, because the leader has yet to apply its log up to last.
+func (r *replica) replacementError(old uint64, m Member, change *core.Change, last uint64) (isFinal bool, err error) {
 	if r.err != nil {
 		return true, r.err
 	}
@@ -148,18 +148,19 @@ func (r *replica) replacementError(old uint64, m Member, change *core.Change, la
 	if err != nil {
 		return true, err
 	}
-	isCurrent = r.applier.applied >= last
+	isFinal = r.applier.applied >= last
 	isMember := slices.Contains(slices.Concat(members.Voters, members.Learners), old)
 	wasMember := slices.Contains(slices.Concat(members.Removed, members.Outgoing), old)
 	isVoter := slices.Contains(members.Voters, m.ID)
+	isRepeatedCall := wasMember && (isVoter || slices.Contains(members.Learners, m.ID))
 	voters, _ := votersAfter(members.Voters, change)
 	switch {
-	case !isMember && !(wasMember && (isVoter || slices.Contains(members.Learners, m.ID))): // a call may be repeated
-		return isCurrent, fmt.Errorf("%w: server %d is not a member, so it cannot be replaced", ErrMembers, old)
+	case !isMember && !isRepeatedCall:
+		return isFinal, fmt.Errorf("%w: server %d is not a member, so it cannot be replaced", ErrMembers, old)
 	case isVoter && (isMember || m.Learner):
-		return isCurrent, fmt.Errorf("%w: server %d is already a voter, so it cannot replace server %d", ErrMembers, m.ID, old)
+		return isFinal, fmt.Errorf("%w: server %d is already a voter, so it cannot replace server %d", ErrMembers, m.ID, old)
 	case len(voters) == 0:
-		return isCurrent, fmt.Errorf("%w: a learner cannot replace the only voter, server %d", ErrMembers, old)
+		return isFinal, fmt.Errorf("%w: a learner cannot replace the only voter, server %d", ErrMembers, old)
 	}
 	if _, err := r.checkMajority(change, 0); m.Learner && errors.Is(err, ErrNoMajority) {
 		return true, err

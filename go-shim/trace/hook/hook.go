@@ -237,7 +237,7 @@ func (l *Life) Is(raft any) {
 	l.c.services[t.Elem().Name()] = true
 }
 
-// lifeOf returns the life that a Raft is, nil if it has been replaced.
+// lifeOf returns the incarnation to which a Raft belongs, or nil if the Raft is unknown or its server has restarted.
 func (c *cluster) lifeOf(raft any) *Life {
 	if life := c.rafts[raft]; life.current() {
 		return life

@@ -130,8 +130,9 @@ impl Oracle {
         durability::check_acknowledged(at, index, view.durable.get(index), theirs)
     }
 
-    /// The leader wants another server to lead: because its host does, or because it was
-    /// removed itself.
+    /// Checks a `TimeoutNow` from leader `at` to server `to`. If the leader's host asked for the
+    /// transfer, the target must have the leader's log. If the leader is no longer a voter, a quorum
+    /// must know that this change is committed. Sets of servers are masks with bit `i` for server `i`.
     fn asked_to_take_over(&self, at: usize, to: usize) -> Checked {
         let view = &self.servers[at];
         let (changed_at, members) = view.members;
@@ -142,12 +143,12 @@ impl Oracle {
                 transfer::check_asked(at, to, index, self.servers[to].stored(index, link), link)
             }
             None if !is_voter => {
-                let aware = self
+                let informed = self
                     .servers
                     .iter()
                     .enumerate()
                     .filter(|(_, view)| view.aware >= changed_at);
-                membership::check_left(at, members, aware.fold(0, |aware, (at, _)| aware | 1 << at))
+                membership::check_left(at, members, informed.fold(0, |mask, (i, _)| mask | 1 << i))
             }
             _ => Ok(()),
         }

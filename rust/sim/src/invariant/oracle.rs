@@ -45,7 +45,7 @@ pub(super) struct View {
     pub(super) members: (Index, Seats),
     /// Its host has answered every membership change up to here.
     pub(super) settled: Index,
-    /// Up to where it was ever told that the log is committed.
+    /// The highest commit index that this server has ever known.
     pub(super) aware: Index,
     /// Its disk lost what it had from here on, and others may still count on that.
     pub(super) lost_from: Index,
