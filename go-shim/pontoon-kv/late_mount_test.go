@@ -217,6 +217,9 @@ func (m *machines) caseC([]int) {
 			m.Fatalf("this command accepts a target that has files: %s", command)
 		}
 	}
+	if _, err := os.Stat(filepath.Join(m.path("volume", best.machine), "id")); err != nil {
+		m.Fatal("a repeated command has moved files before it failed:", err)
+	}
 	if output, err := run(os.Args[0], nil, "recover", m.path("volume", best.machine)); err != nil {
 		m.Fatal(output, err)
 	}
