@@ -4,10 +4,9 @@ use std::io::ErrorKind;
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::{Segment, Store};
-use crate::error::Error;
-use crate::files::{File, Folder};
 use crate::manifest::{self, Manifest, path};
 use crate::record::{HEAD_BYTES, Head};
+use crate::{Error, File, Folder};
 
 impl<F: Folder> Store<F> {
     /// Checks that the directory still has the files from which the store would be opened again. The
