@@ -8,12 +8,14 @@ import (
 	"errors"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/storage"
+	"pontoon.dev/go-shim/trace"
 )
 
 // logAccident is a cluster on real files and without a SnapshotDir. The log of the affected server
@@ -22,6 +24,7 @@ type logAccident struct {
 	*cluster
 	dirs                     map[uint64]string
 	storages                 map[uint64]raft.Storage
+	appliedTerms             [4]atomic.Uint64 // of the last entry that each FSM got
 	failed, affected, intact uint64
 	keepsFailedLog           bool // the failed server is only down
 }
@@ -43,7 +46,7 @@ func newLogAccident(servers *rafttest.Cluster) *logAccident {
 	}
 	c.New = func(config raft.Config) (*raft.Node, error) {
 		config.Voters = nil
-		c.fsms[config.ID] = &journal{}
+		c.fsms[config.ID] = &journal{after: func(_ *journal, entry raft.Entry) { c.appliedTerms[config.ID].Store(entry.Term) }}
 		return raft.New(config, c.fsms[config.ID], c.storages[config.ID], c.Network.Endpoint(config.ID))
 	}
 	c.StartAll()
@@ -78,6 +81,16 @@ func (c *logAccident) commitUnannounced(command string) {
 	c.propose(command)
 }
 
+// beginTermWithoutEntry lets the failing server campaign, and delivers none of its entries.
+func (c *logAccident) beginTermWithoutEntry() {
+	term := c.Leader().State().Term
+	c.Network.Filter(func(from, _ uint64, request []byte) bool {
+		message, _, _ := raft.Describe(request)
+		return from == c.failed && message.Type != trace.AppendEntries
+	})
+	c.Until("the term has risen", func() bool { return c.Nodes[c.affected].State().Term > term })
+}
+
 // compactIntactLog replaces all entries of the intact log by a snapshot. Load then returns the
 // record of the server's identity as an entry, with the index after the snapshot.
 func (c *logAccident) compactIntactLog() {
@@ -87,8 +100,8 @@ func (c *logAccident) compactIntactLog() {
 	synctest.Wait()
 }
 
-// bestBackup returns the backup with the highest index among the running servers.
-func (c *logAccident) bestBackup() (info raft.BackupInfo, backup *bytes.Buffer) {
+// bestBackup returns the backup with the highest index among the running servers, and its last entry's term.
+func (c *logAccident) bestBackup() (info raft.BackupInfo, lastTerm uint64, backup *bytes.Buffer) {
 	synctest.Wait()
 	for _, id := range []uint64{c.affected, c.intact} {
 		node := c.Nodes[id]
@@ -97,10 +110,11 @@ func (c *logAccident) bestBackup() (info raft.BackupInfo, backup *bytes.Buffer) 
 		}
 		state := c.fsms[id].String()
 		info = raft.BackupInfo{Index: node.State().AppliedIndex, Term: node.State().Term, StateBytes: int64(len(state))}
+		lastTerm = c.appliedTerms[id].Load()
 		backup = new(bytes.Buffer)
 		c.must(raft.WriteBackup(backup, info, strings.NewReader(state)))
 	}
-	return info, backup
+	return info, lastTerm, backup
 }
 
 // bestLog returns the stopped server whose intact storage has the latest entry, and that entry.
@@ -123,11 +137,11 @@ func (c *logAccident) bestLog() (best uint64, last raft.LogEntry) {
 
 // startNewCluster starts a cluster of one server from the better source, and returns that server's FSM.
 func (c *logAccident) startNewCluster() *journal {
-	info, backup := c.bestBackup()
+	info, lastTerm, backup := c.bestBackup()
 	c.Crash(c.affected)
 	c.Crash(c.intact)
 	id, last := c.bestLog()
-	if last.Index > info.Index && last.Term >= info.Term {
+	if last.Index > info.Index && last.Term >= lastTerm {
 		c.must(raft.Recover(raft.Config{ID: id}, c.storages[id]))
 	} else {
 		c.storages[id] = &storage.Memory{}
@@ -145,6 +159,11 @@ func TestDeletedLogWithoutSnapshotDirLosesNoWrite(t *testing.T) {
 		"the log has a write that no survivor applied": func(c *logAccident) {
 			c.deleteLog()
 			c.commitUnannounced("new")
+		},
+		"the log has a lower term than an unfinished election": func(c *logAccident) {
+			c.deleteLog()
+			c.commitUnannounced("new")
+			c.beginTermWithoutEntry()
 		},
 		"the log has the write after a snapshot": func(c *logAccident) {
 			c.compactIntactLog()
