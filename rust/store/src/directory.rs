@@ -18,9 +18,7 @@ pub(crate) const LOCK_NAME: &str = "lock";
 /// Only the owner has access to a store.
 const FILE_MODE: Mode = Mode::RUSR.union(Mode::WUSR);
 const DIRECTORY_MODE: u32 = 0o700;
-const WRITE_STEP: u64 = 2;
-const UNLOCK_STEP: u64 = 1;
-const OUTDATED: &str = "another process has used the store since a fork: let only one process save to it";
+const OUTDATED: &str = "another process has used the store since a fork, or this one has closed its descriptors";
 
 /// A directory of the file system, which is locked against other users of the store until this
 /// value is dropped.
@@ -35,10 +33,10 @@ pub struct Directory {
     /// `None` only for a read-only directory without a lock file.
     lock: Option<fs::File>,
     is_read_only: bool,
-    // A fork copies this value, but shares the lock and its file's offset. Each write advances that offset, so a copy
-    // that lags by a write is outdated. Only the last writer's process closes the store. Its unlock leaves a smaller
-    // step, which makes the next writer lock again and check the files, because another store may have opened them.
-    known_offset: AtomicU64,
+    // A fork copies this value, but shares the lock and its file's offset. That offset counts the writes of all copies,
+    // so one that knows of fewer is outdated. Among current copies, only the last writer's process closes the store.
+    // Another store can then write without this count, so a process that takes over locks again and checks the files.
+    known_writes: AtomicU64,
     last_writer: AtomicU32,
 }
 
@@ -46,7 +44,7 @@ impl Drop for Directory {
     fn drop(&mut self) {
         // Closing the file is not enough: a child process shares the lock between fork and exec.
         if let Some(lock) = self.lock.as_ref().filter(|_| self.is_last_writer()) {
-            let _ = lock.unlock().and_then(|()| self.advance_offset(UNLOCK_STEP));
+            let _ = lock.unlock();
         }
     }
 }
@@ -119,7 +117,7 @@ impl Directory {
             path,
             lock: None,
             is_read_only: false,
-            known_offset: 0.into(),
+            known_writes: 0.into(),
             last_writer: process::id().into(),
         })
     }
@@ -133,14 +131,13 @@ impl Directory {
         Ok(())
     }
 
-    /// Returns the new offset of the lock file, or fails if this copy is outdated. A step of 0 only checks that.
-    fn advance_offset(&self, step: u64) -> io::Result<u64> {
-        let known = self.known_offset.load(Relaxed);
-        let seek = |mut lock: &fs::File| lock.seek(SeekFrom::Current(step as i64)).ok();
-        match self.lock.as_ref().and_then(seek) {
-            Some(offset) if offset >= known + step + WRITE_STEP => Err(io::Error::other(OUTDATED)),
-            offset => Ok(offset.unwrap_or(known)), // a file system that cannot seek works without this guard
-        }
+    /// Adds to the shared count of writes and returns it, or fails if this copy is outdated. Adding 0 only checks that.
+    fn count_writes(&self, added: u32) -> io::Result<u64> {
+        let known = self.known_writes.load(Relaxed);
+        let seek = |mut lock: &fs::File| lock.seek(SeekFrom::Current(added.into())).ok();
+        let writes = self.lock.as_ref().and_then(seek).unwrap_or(known); // without a seek, the store works unguarded
+        let is_current = (known..=known + u64::from(added)).contains(&writes);
+        is_current.then_some(writes).ok_or_else(|| io::Error::other(OUTDATED))
     }
 
     fn held(&self) -> MutexGuard<'_, fs::File> {
@@ -280,7 +277,7 @@ impl Folder for Directory {
     }
 
     fn create(&self, name: &str) -> io::Result<fs::File> {
-        self.advance_offset(0)?; // a daemon's first save can overtake its parent's close
+        self.count_writes(0)?; // a daemon's first save can overtake its parent's close
         match self.create_new(name) {
             // A file that another user left is replaced, and so is a link, whose target is not the store's.
             // The first manifest stays: see `Directory::open`.
@@ -299,8 +296,7 @@ impl Folder for Directory {
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        self.advance_offset(0)?;
-        self.last_writer.store(process::id(), Relaxed); // a `Folder` that wraps this one does not call `become_writer`
+        self.count_writes(0)?;
         let held = self.held();
         Ok(renameat(&*held, from, &*held, to)?)
     }
@@ -317,20 +313,24 @@ impl Folder for Directory {
         self.stat(name).is_ok_and(|found| !is_same(&found, file))
     }
 
-    fn become_writer(&self, have_files_changed: &dyn Fn() -> Result<bool, Error>) -> Result<(), Error> {
+    fn become_writer(&self, have_files_changed: &dyn Fn() -> bool) -> Result<(), Error> {
         let failed = |error| Error::io("write", self.name())(error);
-        let before = self.advance_offset(0).map_err(failed)?;
-        let was_unlocked = before > self.known_offset.load(Relaxed);
-        if was_unlocked && (self.lock.iter().any(|lock| lock.try_lock().is_err()) || have_files_changed()?) {
-            return Err(failed(io::Error::other(OUTDATED)));
+        self.count_writes(0).map_err(failed)?; // an outdated copy must not outdate the current one
+        let writes = self.count_writes(1).map_err(failed)?;
+        let takes_over = self.last_writer.swap(process::id(), Relaxed) != process::id();
+        if let Some(lock) = self.lock.as_ref().filter(|_| takes_over) {
+            let excludes_writers = lock.try_lock().or_else(|_| lock.try_lock_shared()).is_ok(); // a reader may be open
+            if !excludes_writers || have_files_changed() {
+                let _ = lock.unlock();
+                return Err(failed(io::Error::other(OUTDATED)));
+            }
         }
-        let after = self.advance_offset(WRITE_STEP).map_err(failed)?;
-        self.known_offset.store(after.min(before + WRITE_STEP), Relaxed); // the next write sees an unlock in between
-        self.last_writer.store(process::id(), Relaxed);
+        self.known_writes.store(writes, Relaxed);
         Ok(())
     }
 
     fn is_last_writer(&self) -> bool {
-        self.last_writer.load(Relaxed) == process::id() && self.advance_offset(0).is_ok()
+        let is_unguarded = self.known_writes.load(Relaxed) == 0 && !self.is_read_only; // as inside another `Folder`
+        is_unguarded || (self.last_writer.load(Relaxed) == process::id() && self.count_writes(0).is_ok())
     }
 }

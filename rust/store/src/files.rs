@@ -30,7 +30,7 @@ pub trait Folder {
         false
     }
     #[doc(hidden)]
-    fn become_writer(&self, _files_changed: &dyn Fn() -> Result<bool, crate::Error>) -> Result<(), crate::Error> {
+    fn become_writer(&self, _have_files_changed: &dyn Fn() -> bool) -> Result<(), crate::Error> {
         Ok(())
     }
     #[doc(hidden)]

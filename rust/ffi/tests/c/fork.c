@@ -1,6 +1,8 @@
 /* A process forks while its store is open. Whichever copy is saved or closed, no acknowledged entry is lost. */
+#include <fcntl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
 #include "journal.h"
@@ -124,7 +126,7 @@ static PontoonStatus append_without_descriptors(void) {
 }
 
 /* A daemon may have given up the rights or the descriptors that it would need. */
-static void daemon_opens_no_file_to_take_over(void) {
+static void daemon_takes_over_without_a_free_descriptor(void) {
     start_child();
     OK(in_child(append_without_descriptors));
     OK(close_store());
@@ -139,6 +141,37 @@ static void daemon_saves_after_its_parent_closes(void) {
     CHECK(is_locked());
     end_child();
     CHECK(marked_record() == 2);
+}
+
+/* The daemon then shares the lock with the reader, which still keeps every writer out. */
+static void daemon_takes_over_beside_a_reader(void) {
+    PontoonStore reader;
+    start_child();
+    OK(close_store());
+    OK(pontoon_store_open_read_only("store", &reader, NULL, 0));
+    OK(in_child(append));
+    OK(pontoon_store_close(reader, NULL, 0));
+    CHECK_STATUS(PONTOON_ERR_BUSY, open_store());
+    end_child();
+    CHECK(marked_record() == 2);
+}
+
+static PontoonStatus reuse_all_descriptors(void) {
+    int own = open("own", O_RDWR | O_CREAT, 0600);
+    struct stat file;
+    for (int fd = STDERR_FILENO + 1; fd < 256; fd++) {
+        if (fstat(fd, &file) == 0 && (S_ISREG(file.st_mode) || S_ISDIR(file.st_mode))) CHECK(dup2(own, fd) == fd);
+    }
+    return PONTOON_OK;
+}
+
+/* A daemon has closed what it inherited, and opened files of its own. A save into those would be lost. */
+static void daemon_cannot_save_into_its_own_file(void) {
+    start_child();
+    OK(in_child(reuse_all_descriptors));
+    OK(in_child(expect_outdated));
+    end_child();
+    OK(close_store());
 }
 
 /* Both calls succeed, however they interleave. */
@@ -182,6 +215,7 @@ static void child_cannot_overwrite_a_later_record(void) {
     OK(append());
     OK(close_store());
     OK(in_child(expect_outdated));
+    CHECK(!is_locked());
     end_child();
     CHECK(entries_after_crash() == acknowledged);
 }
@@ -210,8 +244,10 @@ int main(void) {
     with_new_store(outdated_child_cannot_save);
     with_new_store(outdated_parent_cannot_save);
     with_new_store(daemon_saves_before_its_parent_closes);
-    with_new_store(daemon_opens_no_file_to_take_over);
+    with_new_store(daemon_takes_over_without_a_free_descriptor);
     with_new_store(daemon_saves_after_its_parent_closes);
+    with_new_store(daemon_takes_over_beside_a_reader);
+    with_new_store(daemon_cannot_save_into_its_own_file);
     for (int i = 0; i < 5; i++) with_new_store(daemon_saves_while_its_parent_closes);
     with_new_store(child_reopens_while_its_parent_waits);
     with_new_store(child_cannot_save_beside_a_new_owner);

@@ -58,17 +58,16 @@ impl<F: Folder> Store<F> {
         }
     }
 
-    /// Whether another store has appended a record, changed the segments or removed a spare file.
-    pub(super) fn have_files_changed(&self) -> Result<bool, Error> {
-        let has_next_record = self.segments.last().is_some_and(|last| {
+    /// Whether another store has appended a record, changed the segments or removed a spare, as far as it can be read.
+    pub(super) fn have_files_changed(&self) -> bool {
+        let has_grown = self.segments.last().is_some_and(|last| {
             let mut head = [0; HEAD_BYTES];
             let read = last.file.with(|file| file.read_at(self.end, &mut head));
             read.is_ok() && Head::parse(&head, self.end as usize, self.home(last)).is_some()
         });
         let own = self.segments.iter().map(|segment| segment.at);
-        let has_other_segments = Manifest::peek(&self.folder)?.is_some_and(|found| own.ne(found.segments));
-        let mut spares = self.free.iter().map(|spare| self.folder.open(&spare.at.file_name()));
-        let lacks_spare = spares.any(|opened| opened.is_err_and(|error| error.kind() == ErrorKind::NotFound));
-        Ok(has_next_record || has_other_segments || lacks_spare)
+        let manifest = Manifest::peek(&self.folder).ok().flatten(); // a daemon may lack the rights or a descriptor
+        let lacks_spare = |names: Vec<String>| self.free.iter().any(|spare| !names.contains(&spare.at.file_name()));
+        has_grown || manifest.is_some_and(|found| own.ne(found.segments)) || self.folder.files().is_ok_and(lacks_spare)
     }
 }
