@@ -183,9 +183,8 @@ impl Directory {
 
     fn open_with(&self, name: &str, flags: OFlags) -> io::Result<fs::File> {
         let held = self.held();
-        // Another thread could print into the file before it is moved, so occupy the closed standard descriptors.
         let fill = || fcntl_dupfd_cloexec(&*held, 0).ok().filter(|copy| copy.as_raw_fd() <= 2);
-        let _fillers: Vec<_> = iter::from_fn(fill).collect();
+        let _fillers: Vec<_> = iter::from_fn(fill).collect(); // another thread could print before the file is moved
         open_above_stderr(|| openat(&*held, name, flags | OFlags::CLOEXEC, FILE_MODE))
     }
 
@@ -319,8 +318,8 @@ impl Folder for Directory {
         let writes = self.count_writes(1).map_err(failed)?;
         let takes_over = self.last_writer.swap(process::id(), Relaxed) != process::id();
         if let Some(lock) = self.lock.as_ref().filter(|_| takes_over) {
-            let excludes_writers = lock.try_lock().or_else(|_| lock.try_lock_shared()).is_ok(); // a reader may be open
-            if !excludes_writers || have_files_changed() {
+            let locked = lock.try_lock().or_else(|_| lock.try_lock_shared()); // a reader may have the store open
+            if matches!(locked, Err(fs::TryLockError::WouldBlock)) || have_files_changed() {
                 let _ = lock.unlock();
                 return Err(failed(io::Error::other(OUTDATED)));
             }

@@ -114,16 +114,18 @@ static void daemon_saves_before_its_parent_closes(void) {
     CHECK(marked_record() == 1 + ENTRIES_PER_SEGMENT);
 }
 
-static PontoonStatus append_without_descriptors(void) {
-    struct rlimit usual, none;
+static PontoonStatus append_with_descriptors_below(int limit) {
+    struct rlimit usual, lower;
     CHECK(getrlimit(RLIMIT_NOFILE, &usual) == 0);
-    none = usual;
-    none.rlim_cur = 0;
-    CHECK(setrlimit(RLIMIT_NOFILE, &none) == 0);
+    lower = usual;
+    lower.rlim_cur = (rlim_t)limit;
+    CHECK(setrlimit(RLIMIT_NOFILE, &lower) == 0);
     PontoonStatus status = append();
     CHECK(setrlimit(RLIMIT_NOFILE, &usual) == 0);
     return status;
 }
+
+static PontoonStatus append_without_descriptors(void) { return append_with_descriptors_below(0); }
 
 /* A daemon may have given up the rights or the descriptors that it would need. */
 static void daemon_takes_over_without_a_free_descriptor(void) {
@@ -131,6 +133,19 @@ static void daemon_takes_over_without_a_free_descriptor(void) {
     OK(in_child(append_without_descriptors));
     OK(close_store());
     CHECK(entries_after_crash() == 2 && is_locked());
+    end_child();
+}
+
+/* The only free descriptor goes to the new segment, so the manifest on disk lags behind the store. */
+static void daemon_repeats_a_save_that_lacked_a_descriptor(void) {
+    while (acknowledged < ENTRIES_PER_SEGMENT) OK(append());
+    int lowest_free = dup(STDERR_FILENO);
+    close(lowest_free);
+    CHECK(append_with_descriptors_below(lowest_free + 1) != PONTOON_OK && strstr(message, "manifest") != NULL);
+    start_child();
+    OK(in_child(append));
+    OK(close_store());
+    CHECK(entries_after_crash() == 1 + ENTRIES_PER_SEGMENT && is_locked());
     end_child();
 }
 
@@ -238,6 +253,18 @@ static void child_cannot_reuse_a_removed_file(void) {
     CHECK(entries_after_crash() == acknowledged);
 }
 
+static void child_cannot_keep_a_removed_segment(void) {
+    for (int i = 0; i < 4; i++) OK(append_segment());
+    OK(pontoon_store_drop(store, 1, NULL, 0));
+    acknowledged = 0;
+    reopen_beside_child();
+    OK(pontoon_store_shrink(store, NULL, 0));
+    OK(close_store());
+    OK(in_child(expect_outdated));
+    end_child();
+    CHECK(entries_after_crash() == 0);
+}
+
 int main(void) {
     with_new_store(idle_child_leaves_the_lock);
     with_new_store(outdated_child_leaves_the_manifest);
@@ -245,6 +272,7 @@ int main(void) {
     with_new_store(outdated_parent_cannot_save);
     with_new_store(daemon_saves_before_its_parent_closes);
     with_new_store(daemon_takes_over_without_a_free_descriptor);
+    with_new_store(daemon_repeats_a_save_that_lacked_a_descriptor);
     with_new_store(daemon_saves_after_its_parent_closes);
     with_new_store(daemon_takes_over_beside_a_reader);
     with_new_store(daemon_cannot_save_into_its_own_file);
@@ -254,6 +282,7 @@ int main(void) {
     with_new_store(child_cannot_overwrite_a_later_record);
     with_new_store(child_cannot_overwrite_a_later_segment);
     with_new_store(child_cannot_reuse_a_removed_file);
+    with_new_store(child_cannot_keep_a_removed_segment);
     puts("fork: ok");
     return 0;
 }
