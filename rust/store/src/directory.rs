@@ -9,7 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{fs, iter, process};
 
 use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, Stat};
-use rustix::fs::{chmodat, fstat, openat, renameat, stat, statat, unlinkat};
+use rustix::fs::{chmodat, fcntl_getfl, fcntl_setfl, fstat, openat, renameat, stat, statat, unlinkat};
 use rustix::io::{Errno, fcntl_dupfd_cloexec, retry_on_intr};
 
 use crate::{Error, Folder, manifest, segment_names};
@@ -18,6 +18,7 @@ pub(crate) const LOCK_NAME: &str = "lock";
 /// Only the owner has access to a store.
 const FILE_MODE: Mode = Mode::RUSR.union(Mode::WUSR);
 const DIRECTORY_MODE: u32 = 0o700;
+const WAS_UNLOCKED: OFlags = OFlags::APPEND; // a mark on the lock's descriptor, which all copies after a fork see
 const OUTDATED: &str = "another process has used the store since a fork, or this one has closed its descriptors";
 
 /// A directory of the file system, which is locked against other users of the store until this
@@ -35,7 +36,7 @@ pub struct Directory {
     is_read_only: bool,
     // A fork copies this value, but shares the lock and its file's offset. That offset counts the writes of all copies,
     // so one that knows of fewer is outdated. Among current copies, only the last writer's process closes the store.
-    // Another store can then write without this count, so a process that takes over locks again and checks the files.
+    // Another store can then write without this count, so a takeover after that locks again and checks the files.
     known_writes: AtomicU64,
     last_writer: AtomicU32,
 }
@@ -43,8 +44,9 @@ pub struct Directory {
 impl Drop for Directory {
     fn drop(&mut self) {
         // Closing the file is not enough: a child process shares the lock between fork and exec.
-        if let Some(lock) = self.lock.as_ref().filter(|_| self.is_last_writer()) {
-            let _ = lock.unlock();
+        let mark = |lock: &&fs::File| self.is_last_writer() && fcntl_setfl(lock, WAS_UNLOCKED).is_ok();
+        if let Some(lock) = self.lock.iter().find(mark).filter(|_| self.is_last_writer()) {
+            let _ = lock.unlock(); // a process that takes over after the second check sees the mark
         }
     }
 }
@@ -317,9 +319,10 @@ impl Folder for Directory {
         self.count_writes(0).map_err(failed)?; // an outdated copy must not outdate the current one
         let writes = self.count_writes(1).map_err(failed)?;
         let takes_over = self.last_writer.swap(process::id(), Relaxed) != process::id();
-        if let Some(lock) = self.lock.as_ref().filter(|_| takes_over) {
-            let locked = lock.try_lock().or_else(|_| lock.try_lock_shared()); // a reader may have the store open
-            if matches!(locked, Err(fs::TryLockError::WouldBlock)) || have_files_changed() {
+        let may_be_unlocked = |lock| fcntl_getfl(lock).map_or(true, |flags| flags.contains(WAS_UNLOCKED));
+        if let Some(lock) = self.lock.as_ref().filter(|&lock| takes_over && may_be_unlocked(lock)) {
+            let excludes_writers = lock.try_lock().or_else(|_| lock.try_lock_shared()).is_ok(); // a reader may be open
+            if !excludes_writers || have_files_changed() {
                 let _ = lock.unlock();
                 return Err(failed(io::Error::other(OUTDATED)));
             }

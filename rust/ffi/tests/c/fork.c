@@ -1,8 +1,12 @@
 /* A process forks while its store is open. Whichever copy is saved or closed, no acknowledged entry is lost. */
+#define _DEFAULT_SOURCE /* for syscall */
+#include <errno.h>
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 
 #include "journal.h"
@@ -114,18 +118,18 @@ static void daemon_saves_before_its_parent_closes(void) {
     CHECK(marked_record() == 1 + ENTRIES_PER_SEGMENT);
 }
 
-static PontoonStatus append_with_descriptors_below(int limit) {
+static PontoonStatus with_descriptors_below(int limit, Action action) {
     struct rlimit usual, lower;
     CHECK(getrlimit(RLIMIT_NOFILE, &usual) == 0);
     lower = usual;
     lower.rlim_cur = (rlim_t)limit;
     CHECK(setrlimit(RLIMIT_NOFILE, &lower) == 0);
-    PontoonStatus status = append();
+    PontoonStatus status = action();
     CHECK(setrlimit(RLIMIT_NOFILE, &usual) == 0);
     return status;
 }
 
-static PontoonStatus append_without_descriptors(void) { return append_with_descriptors_below(0); }
+static PontoonStatus append_without_descriptors(void) { return with_descriptors_below(0, append); }
 
 /* A daemon may have given up the rights or the descriptors that it would need. */
 static void daemon_takes_over_without_a_free_descriptor(void) {
@@ -141,11 +145,22 @@ static void daemon_repeats_a_save_that_lacked_a_descriptor(void) {
     while (acknowledged < ENTRIES_PER_SEGMENT) OK(append());
     int lowest_free = dup(STDERR_FILENO);
     close(lowest_free);
-    CHECK(append_with_descriptors_below(lowest_free + 1) != PONTOON_OK && strstr(message, "manifest") != NULL);
+    CHECK(with_descriptors_below(lowest_free + 1, append) != PONTOON_OK && strstr(message, "manifest") != NULL);
     start_child();
     OK(in_child(append));
     OK(close_store());
     CHECK(entries_after_crash() == 1 + ENTRIES_PER_SEGMENT && is_locked());
+    end_child();
+}
+
+static void daemon_saves_while_a_segment_is_missing(void) {
+    start_child();
+    OK(close_store());
+    CHECK(rename("store/log-1", "away") == 0);
+    OK(in_child(append));
+    CHECK(rename("away", "store/log-1") == 0);
+    OK(in_child(append));
+    CHECK(entries_after_crash() == 3 && is_locked());
     end_child();
 }
 
@@ -265,6 +280,64 @@ static void child_cannot_keep_a_removed_segment(void) {
     CHECK(entries_after_crash() == 0);
 }
 
+#ifdef __linux__
+/* The library calls these two functions in place of the system's. */
+static int are_locks_denied, are_descriptors_taken;
+
+int flock(int fd, int operation) {
+    if (!are_locks_denied) return (int)syscall(SYS_flock, fd, operation);
+    errno = ENOLCK;
+    return -1;
+}
+
+/* Leaving a descriptor open has the effect of another thread that takes it at once. */
+int close(int fd) { return are_descriptors_taken ? 0 : (int)syscall(SYS_close, fd); }
+
+static PontoonStatus deny_locks(void) {
+    are_locks_denied = 1;
+    return PONTOON_OK;
+}
+
+static void daemon_needs_no_lock_that_it_has_inherited(void) {
+    start_child();
+    OK(in_child(deny_locks));
+    OK(in_child(append));
+    OK(close_store());
+    CHECK(entries_after_crash() == 2 && is_locked());
+    end_child();
+}
+
+static void child_cannot_save_without_the_lock(void) {
+    reopen_beside_child();
+    OK(in_child(deny_locks));
+    OK(in_child(expect_outdated));
+    end_child();
+    OK(close_store());
+}
+
+/* The store begins a segment in a reused file, which neither the save nor the close can add to the manifest. */
+static void child_with_an_unlisted_segment_cannot_hide_a_later_record(void) {
+    while (acknowledged < 2 * ENTRIES_PER_SEGMENT - 1) OK(append());
+    OK(pontoon_store_drop(store, 1, NULL, 0));
+    acknowledged = 0;
+    OK(append());
+    are_descriptors_taken = 1;
+    message[0] = 0;
+    for (int spare = 0; strstr(message, "manifest.new") == NULL; spare++) {
+        CHECK(with_descriptors_below(dup(STDERR_FILENO) + 1 + spare, append) != PONTOON_OK);
+    }
+    are_descriptors_taken = 0;
+    start_child();
+    CHECK_STATUS(PONTOON_ERR_STORAGE, with_descriptors_below(0, close_store));
+    OK(open_store());
+    OK(pontoon_store_drop(store, 1, NULL, 0));
+    OK(close_store());
+    OK(in_child(expect_outdated));
+    end_child();
+    CHECK(entries_after_crash() == 0);
+}
+#endif
+
 int main(void) {
     with_new_store(idle_child_leaves_the_lock);
     with_new_store(outdated_child_leaves_the_manifest);
@@ -273,6 +346,7 @@ int main(void) {
     with_new_store(daemon_saves_before_its_parent_closes);
     with_new_store(daemon_takes_over_without_a_free_descriptor);
     with_new_store(daemon_repeats_a_save_that_lacked_a_descriptor);
+    with_new_store(daemon_saves_while_a_segment_is_missing);
     with_new_store(daemon_saves_after_its_parent_closes);
     with_new_store(daemon_takes_over_beside_a_reader);
     with_new_store(daemon_cannot_save_into_its_own_file);
@@ -283,6 +357,11 @@ int main(void) {
     with_new_store(child_cannot_overwrite_a_later_segment);
     with_new_store(child_cannot_reuse_a_removed_file);
     with_new_store(child_cannot_keep_a_removed_segment);
+#ifdef __linux__
+    with_new_store(daemon_needs_no_lock_that_it_has_inherited);
+    with_new_store(child_cannot_save_without_the_lock);
+    with_new_store(child_with_an_unlisted_segment_cannot_hide_a_later_record);
+#endif
     puts("fork: ok");
     return 0;
 }

@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::{Segment, Store};
-use crate::manifest::{self, Manifest, SegmentAt, path};
+use crate::manifest::{self, Manifest, path};
 use crate::record::{HEAD_BYTES, Head};
 use crate::{Error, File, Folder};
 
@@ -58,17 +58,16 @@ impl<F: Folder> Store<F> {
         }
     }
 
-    /// Whether another store has appended a record, begun a segment or removed a file, as far as this one can read.
+    /// Whether another store has appended a record, changed the segments or removed a spare, as far as it can be read.
     pub(super) fn have_files_changed(&self) -> bool {
         let has_grown = self.segments.last().is_some_and(|last| {
             let mut head = [0; HEAD_BYTES];
             let read = last.file.with(|file| file.read_at(self.end, &mut head));
             read.is_ok() && Head::parse(&head, self.end as usize, self.home(last)).is_some()
         });
-        let own = || self.segments.iter().chain(&self.free).map(|segment| segment.at);
-        let is_new = |at: &SegmentAt| at.first >= self.next && own().all(|known| known != *at);
-        let manifest = Manifest::peek(&self.folder).unwrap_or(None).unwrap_or_default(); // a daemon may lack access
-        let lacks_file = |names: Vec<String>| own().any(|at| !names.contains(&at.file_name()));
-        has_grown || manifest.segments.iter().any(is_new) || self.folder.files().is_ok_and(lacks_file)
+        let own = self.segments.iter().map(|segment| segment.at);
+        let manifest = Manifest::peek(&self.folder).ok().flatten(); // a daemon may lack the rights or a descriptor
+        let lacks_spare = |names: Vec<String>| self.free.iter().any(|spare| !names.contains(&spare.at.file_name()));
+        has_grown || manifest.is_some_and(|found| own.ne(found.segments)) || self.folder.files().is_ok_and(lacks_spare)
     }
 }
