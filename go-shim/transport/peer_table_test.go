@@ -216,7 +216,7 @@ func (p *pki) reached(settings string) string {
 func TestWhichPeersAreTrusted(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(peerTable), "\n")
 	release := *tableRelease
-	if slices.Contains([]string{"d06df2b4", "24025d76", "c439ca51", "a746bd62", "815b5d26", "59de0495", "630322a7", "6c256ee1", "0630ffcb"}, release) {
+	if slices.Contains([]string{"d06df2b4", "24025d76", "c439ca51", "a746bd62", "815b5d26", "59de0495", "630322a7", "6c256ee1", "0630ffcb", "ca4ca978"}, release) {
 		release = "now" // the rules of Options.TLS stay as they are in these releases
 	}
 	column := slices.Index(strings.Fields(lines[0]), release)
