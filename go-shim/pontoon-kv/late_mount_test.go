@@ -14,13 +14,23 @@ import (
 
 // mountTools replace the programs that need root. The directory $MOUNTS stands for a mount namespace, in which the link
 // "data" is the mount point. It leads either to the volume or to the directory below it.
+//
+// The replacements of sync, rm and mv check that a power cut cannot destroy a file. The directory "durable" has the
+// files of $HOME as they were at its last sync, and a file may be removed only if that directory has an equal copy.
 var mountTools = map[string]string{
 	"unshare": `test "$1" = -m; shift; copy=$(mktemp -d "$HOME/../mounts.XXXXXX"); cp -RP "$MOUNTS/data" "$copy"; MOUNTS=$copy "$@"`,
 	"findmnt": `test "$*" = "$MOUNTS/data"; test "$(readlink "$1")" = ../volume`,
 	"mount":   `test "$*" = "$MOUNTS/data"; ln -sfn ../volume "$1"`,
 	"umount":  `test "$*" = "-ln $MOUNTS/data"; ln -sfn ../below "$2"`,
 	"chattr":  `false`, // as on a file system without attributes
-	"sync":    `true`,
+	"sync":    `test "$1" = -f; case $2 in "$HOME"*) command -p rm -rf "$HOME/../durable"; cp -R "$HOME" "$HOME/../durable";; esac`,
+	"mv":      `echo "mv between file systems removes the originals before their copies are durable"; exit 1`,
+	"rm": `test "$1" = -r; shift
+		for file; do
+			for copy in "$HOME"/../durable/*/"${file##*/}"; do diff -r "$file" "$copy" >/dev/null 2>&1 && continue 2; done
+			echo "rm: $file has no durable copy"; exit 1
+		done
+		command -p rm -r "$@"`,
 }
 
 // machines are three servers whose volumes can be missing at a start.
