@@ -135,7 +135,8 @@ func (n *Node) checkReplacement(ctx context.Context, old uint64, m Member, chang
 	}
 }
 
-// replacementError checks a replacement. isFinal is false only if applying the log up to last may remove the error.
+// replacementError checks a replacement against the present members. isFinal is false only if those
+// members cause the error and may be outdated, because the leader has yet to apply its log up to last.
 func (r *replica) replacementError(old uint64, m Member, change *core.Change, last uint64) (isFinal bool, err error) {
 	if r.err != nil {
 		return true, r.err

@@ -130,8 +130,9 @@ impl Oracle {
         durability::check_acknowledged(at, index, view.durable.get(index), theirs)
     }
 
-    /// Checks a `TimeoutNow` from leader `at`. If its host asked for the transfer, server `to` must have its log. If it
-    /// is not a voter, a quorum must know that this change is committed. The mask has bit `i` for server `i`.
+    /// Checks a `TimeoutNow` from leader `at` to server `to`. If the leader's host asked for the
+    /// transfer, the target must have the leader's log. If the leader is no longer a voter, a quorum
+    /// must know that this change is committed. Sets of servers are masks with bit `i` for server `i`.
     fn asked_to_take_over(&self, at: usize, to: usize) -> Checked {
         let view = &self.servers[at];
         let (changed_at, members) = view.members;
