@@ -45,7 +45,7 @@ var appliedBytes atomic.Int64
 
 // Apply executes a command, which is a key, a NUL byte and the value.
 func (t *Table) Apply(command []byte) {
-	time.Sleep(applyTime)
+	sleepExactly(applyTime)
 	key, value, _ := bytes.Cut(command, []byte{0})
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -12,6 +12,6 @@ const slowSync = 10 * time.Millisecond
 // The delay is the same for all libraries, so whatever else they write is free.
 func (o *Options) AwaitSlowDisk(bytes int) {
 	if o.DiskMB > 0 && bytes > 0 {
-		time.Sleep(slowSync + time.Duration(bytes)*time.Microsecond/time.Duration(o.DiskMB))
+		sleepExactly(slowSync + time.Duration(bytes)*time.Microsecond/time.Duration(o.DiskMB))
 	}
 }
