@@ -57,6 +57,12 @@ type lab struct {
 func newLab(t *testing.T, year int, change func(dir string) error) *lab {
 	t.Helper()
 	builds(t)
+	return newLabEvenIfShort(t, year, change)
+}
+
+// newLabEvenIfShort is newLab for the few tests that make test must run too.
+func newLabEvenIfShort(t *testing.T, year int, change func(dir string) error) *lab {
+	t.Helper()
 	l := &lab{t: t, dir: t.TempDir(), tmp: t.TempDir()}
 	err := fixture.Write(root(t), year, l.dir)
 	if err == nil && change != nil {

@@ -11,15 +11,15 @@ import (
 // Programs rely on two properties of a real clock that the virtual one lacks: consecutive
 // readings differ, and timers fire slightly late.
 
-var lastNano, lastMicro atomic.Int64
+var lastNano, lastMicro, lastStamp atomic.Int64
 
-// increasing returns now, or a value just above the last one if that is greater.
-func increasing(last *atomic.Int64, now int64) int64 {
+// increasing returns now, or a value that is one step above the last one if that is greater.
+func increasing(last *atomic.Int64, now, step int64) int64 {
 	ignoreSync()
 	defer observeSync()
 	for {
 		old := last.Load()
-		if next := max(now, old+1); last.CompareAndSwap(old, next) {
+		if next := max(now, old+step); last.CompareAndSwap(old, next) {
 			return next
 		}
 	}
@@ -33,7 +33,7 @@ func Now(now time.Time) time.Time {
 	if !virtual || !inBubble(now) {
 		return now
 	}
-	return now.Add(time.Duration(increasing(&lastNano, now.UnixNano()) - now.UnixNano()))
+	return now.Add(time.Duration(increasing(&lastNano, now.UnixNano(), 1) - now.UnixNano()))
 }
 
 // NowMicro is like [Now], but makes each result at least a microsecond later than the previous one.
@@ -42,7 +42,20 @@ func NowMicro(now time.Time) time.Time {
 	if !virtual || !inBubble(now) {
 		return now
 	}
-	return time.UnixMicro(increasing(&lastMicro, now.UnixMicro()))
+	return time.UnixMicro(increasing(&lastMicro, now.UnixMicro(), 1))
+}
+
+// Stamp is like [Now], for the times in a history of operations. Each result is later than the previous
+// one by at least the resolution. The linearizability checker takes operations with equal times for
+// concurrent, and would then accept a client that misses its own write.
+//
+// Stamp has no effect on the results of Now, so a harness may log with it without changing the run.
+func Stamp(now time.Time, resolution time.Duration) time.Time {
+	if !virtual || !inBubble(now) {
+		return now
+	}
+	stamp := increasing(&lastStamp, now.UnixNano(), int64(resolution))
+	return now.Add(time.Duration(stamp - now.UnixNano()))
 }
 
 // inBubble reports whether a result of time.Now is from the virtual clock.

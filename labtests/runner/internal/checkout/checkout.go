@@ -27,8 +27,8 @@ func Files(given string) (string, error) {
 	return root, err
 }
 
-// WithScenarios returns root, unless it is of an older release, which may lack some of this labrun's scenarios.
-// It then returns the copy that is bundled with labrun, if there is one.
+// WithScenarios returns root, unless it is of an older release, which may lack some of this labrun's scenarios,
+// or parts of its virtual clock. It then returns the copy that is bundled with labrun, if there is one.
 func WithScenarios(root string) (string, error) {
 	if IsOlder(root) && len(archive) > 0 {
 		return unpacked(archive)

@@ -68,6 +68,9 @@ func New(tree *labtree.Tree, options Options) (*Overlay, error) {
 // Pace edits the tree for virtual time and, with Trace, lets the student's files record their lines.
 // The package to test must get the entry point too.
 func (o *Overlay) Pace() error {
+	if err := o.useOwnClock(); err != nil {
+		return err
+	}
 	err := pace.Apply(o.plan)
 	if o.Trace && !o.Raft.Attached() {
 		o.HasLines = tracing.AddLines(o.plan, o.Raft.Sources())

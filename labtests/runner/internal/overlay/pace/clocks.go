@@ -9,10 +9,11 @@ import (
 	"pontoon.dev/labrun/internal/virtual"
 )
 
-// The names that the edits for virtual time use: of package clock, and of a local variable.
+// The names that the edits for virtual time use: of package clock, and of local variables.
 const (
 	clockName = rewrite.Prefix + "clock"
 	loopName  = rewrite.Prefix + "loop"
+	timeName  = rewrite.Prefix + "time"
 )
 
 // startBlock inserts a statement at the start of the block whose brace is at an offset. It
@@ -22,15 +23,15 @@ func startBlock(f *rewrite.Files, name string, brace int, statement string) {
 }
 
 // adaptToClock routes the loops, clock readings and timers of the packages under test
-// through package clock, and adds scheduling points.
-func adaptToClock(plan *rewrite.Plan) {
+// through package clock, and adds scheduling points. It leaves out the readings that are stamped.
+func adaptToClock(plan *rewrite.Plan, stamped stamps) {
 	for _, f := range plan.TestedAndBelow() {
 		p := parse(f)
 		for _, name := range p.Names() {
 			if slices.Contains(f.Added, name) {
 				continue
 			}
-			p.adaptFile(name)
+			p.adaptFile(name, stamped)
 			if plan.Tree.Year >= 2018 { // earlier labs have no limit of two minutes, so no stall is hopeless
 				p.markCalls(name, f == plan.Tested)
 			}
@@ -39,7 +40,7 @@ func adaptToClock(plan *rewrite.Plan) {
 	}
 }
 
-func (p *parsed) adaptFile(name string) {
+func (p *parsed) adaptFile(name string, stamped stamps) {
 	micro := map[ast.Expr]bool{} // receivers of UnixMicro
 	printEnd := token.NoPos      // end of the print call or printer function that is being visited
 	ast.Inspect(p.Syntax[name], func(n ast.Node) bool {
@@ -59,7 +60,8 @@ func (p *parsed) adaptFile(name string) {
 			if rewrite.IsPrint(n) {
 				printEnd = max(printEnd, n.End())
 			}
-			if n.Pos() >= printEnd || p.TimeFunction(n) != "Now" {
+			keepsReading := n.Pos() < printEnd || stamped[p.placeOf(name, n)]
+			if !keepsReading || p.TimeFunction(n) != "Now" {
 				p.adaptCall(name, n, micro[n])
 			}
 		}

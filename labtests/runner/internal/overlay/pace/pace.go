@@ -1,5 +1,6 @@
 // Package pace edits a lab tree for virtual time. RPCs, loops and the linearizability checker take time,
-// timers and clock readings behave like real ones, and the student's code gets scheduling points.
+// timers and clock readings behave like real ones, the times of a history are distinct, and the student's
+// code gets scheduling points.
 package pace
 
 import (
@@ -17,7 +18,7 @@ import (
 
 // Apply makes the edits. The package to test must also get the entry point of package virtual.
 func Apply(plan *rewrite.Plan) error {
-	adaptToClock(plan)
+	adaptToClock(plan, stampHistories(plan))
 	markTimeLimits(plan)
 	if !plan.Tree.OfRaft() {
 		paceChecker(plan)

@@ -3,8 +3,6 @@ package pace
 import (
 	"fmt"
 	"go/ast"
-	"go/parser"
-	"go/token"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -29,11 +27,6 @@ func markTimeLimits(plan *rewrite.Plan) {
 			continue
 		}
 		f := plan.PackageIn(dir)
-		for _, name := range f.Kept {
-			if file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, name), nil, parser.PackageClauseOnly); err == nil && f.Name == "" {
-				f.Name = strings.TrimSuffix(file.Name.Name, "_test")
-			}
-		}
 		parse(f).markTimeLimits(func(name string) bool { return !strings.HasSuffix(name, "_test.go") })
 		if f.HasEdits() {
 			plan.Include(f)

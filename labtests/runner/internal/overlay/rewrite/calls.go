@@ -24,6 +24,11 @@ func (p *Parsed) TimeFunction(call *ast.CallExpr) string {
 	if !ok {
 		return ""
 	}
+	return p.TimeName(selector)
+}
+
+// TimeName returns the selected name if it is in package time.
+func (p *Parsed) TimeName(selector *ast.SelectorExpr) string {
 	ident, _ := selector.X.(*ast.Ident)
 	if pkg, ok := p.Info.Uses[ident].(*types.PkgName); ok && pkg.Imported().Path() == "time" {
 		return selector.Sel.Name

@@ -29,7 +29,12 @@ type Parsed struct {
 // Parse reads the package. Files that do not parse, or are of the package's
 // external tests, are left out: go will speak of the one, and the other is none
 // of ours.
-func (f *Files) Parse() *Parsed {
+func (f *Files) Parse() *Parsed { return f.parse(f.Name) }
+
+// ParseExternalTests reads the test files that are in a package of their own.
+func (f *Files) ParseExternalTests() *Parsed { return f.parse(f.Name + "_test") }
+
+func (f *Files) parse(pkg string) *Parsed {
 	p := &Parsed{Files: f, Set: token.NewFileSet(), Syntax: map[string]*ast.File{}, Info: &types.Info{
 		Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}, Scopes: map[ast.Node]*types.Scope{},
 	}}
@@ -40,7 +45,7 @@ func (f *Files) Parse() *Parsed {
 			continue
 		}
 		file, err := parser.ParseFile(p.Set, name, text, parser.SkipObjectResolution)
-		if err != nil || file.Name.Name != f.Name {
+		if err != nil || file.Name.Name != pkg {
 			continue
 		}
 		NameImports(file)
@@ -48,7 +53,7 @@ func (f *Files) Parse() *Parsed {
 		all = append(all, file)
 	}
 	config := types.Config{Importer: labImports{}, Error: func(error) {}}
-	p.Pkg, _ = config.Check(f.Name, p.Set, all, p.Info)
+	p.Pkg, _ = config.Check(pkg, p.Set, all, p.Info)
 	return p
 }
 

@@ -47,8 +47,8 @@ func (p *Plan) Labrpc() (*Files, error) {
 	return p.labrpc, nil
 }
 
-// PackageIn returns the package in a directory. If that is not in the plan, it has no name, and its
-// edits take effect only after Include.
+// PackageIn returns the package in a directory. If that is not in the plan, its edits take effect only
+// after Include.
 func (p *Plan) PackageIn(dir string) *Files {
 	for _, f := range p.Packages() {
 		if f.Dir == dir {
@@ -56,6 +56,11 @@ func (p *Plan) PackageIn(dir string) *Files {
 		}
 	}
 	f, _ := KeepAll(dir, "") // an unreadable directory has no files
+	for _, name := range f.Kept {
+		if f.Name == "" {
+			f.Name = strings.TrimSuffix(PackageOf(filepath.Join(dir, name)), "_test")
+		}
+	}
 	return f
 }
 
