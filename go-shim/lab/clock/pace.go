@@ -4,6 +4,7 @@ package clock
 
 import (
 	"hash/crc32"
+	"math/rand/v2"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -53,11 +54,25 @@ func isRaftCall(method, raft string) bool {
 // CallWithoutRaft sleeps to simulate the latency of an RPC in the lab that has a single key/value
 // server. Each RPC normally takes 1 ms. After 15,000 RPCs this drops to 0.2 ms, so that the lab's
 // largest tests can serve their 100,000 clients within the two-minute limit.
+//
+// A random few RPCs take twice as long. Clients that alternate between Put and Get would otherwise
+// stay in lockstep, so that no Get meets a Put. A whole further RPC time keeps the client at the
+// instants at which the others reach the server, which a fraction would not.
 func CallWithoutRaft() {
-	if virtual {
+	if !virtual {
+		return
+	}
+	rpcTimes := 1
+	if rand.IntN(slowCallOneIn) == 0 {
+		rpcTimes = 2
+	}
+	for range rpcTimes {
 		clientCall(15000, 200*time.Microsecond)
 	}
 }
+
+// slowCallOneIn is how rarely an RPC takes twice as long in the lab without Raft.
+const slowCallOneIn = 16
 
 // maxClientLag limits how much longer a client's RPC takes while the test uses much CPU time.
 const maxClientLag = 100 * time.Millisecond
