@@ -55,6 +55,17 @@ func (p *Package) is(name string) bool {
 	return plain == strings.TrimSuffix(p.Name, "1") || plain == strings.TrimSuffix(filepath.Base(p.Dir), "1")
 }
 
+// NameOfDirectory returns the name of a package for its directory in any year's checkout, such as rsm
+// for kvraft1/rsm or ./src/kvraft1/rsm/. It returns any other text unchanged.
+func NameOfDirectory(text string) string {
+	dir := strings.TrimPrefix(filepath.Clean(text), "src/")
+	isRaft := dir == "raft" || dir == "raft1"
+	if isRaft || slices.ContainsFunc(packages, func(p Package) bool { return p.Dir == dir }) {
+		return filepath.Base(dir)
+	}
+	return text
+}
+
 // AllKV is a name for package kvraft as a part.
 const AllKV = "kv"
 

@@ -99,6 +99,10 @@ func parseOptions(args []string) (*options, error) {
 		return nil, err
 	}
 	flags.Visit(o.noteFlag)
+	o.part = labtree.NameOfDirectory(o.part)
+	for i := range parts {
+		parts[i] = labtree.NameOfDirectory(parts[i])
+	}
 	return o, o.check(parts)
 }
 
