@@ -26,6 +26,7 @@ while [ "$SECONDS" -lt "$seconds" ]; do
   run "the simulator" "$sim" --seeds "$seeds"
   run "the lab tests" "$labrun" test -part all -root "$root" -virtual
   run "the key/value tests" "$labrun" test -part kv -root "$root" -virtual
+  timeouts=$(grep 'passed only because' "$log")
   run "the servers under fire" env PONTOON_SOAK=3m go -C "$root/go-shim/pontoon-kv" test -count=1 -timeout=1h -run UnderFire -v .
-  echo "$(date -u +%FT%TZ) round $round ok: seeds $seeds, lab and kv tests, $((SECONDS - began)) s" | tee -a "$summary"
+  echo "$(date -u +%FT%TZ) round $round ok: seeds $seeds, lab and kv tests, $((SECONDS - began)) s${timeouts:+; $timeouts}" | tee -a "$summary"
 done

@@ -17,6 +17,7 @@ import (
 	"pontoon.dev/labrun/internal/checkcmd"
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/testcmd"
 )
 
@@ -33,6 +34,15 @@ type step struct {
 	run     func(context.Context, []string) error // nil if the lab is not written
 	args    []string
 	verdict string
+	totals  testcmd.Totals
+}
+
+// result is the verdict, and the number of checks that timed out if there were any.
+func (s *step) result() string {
+	if s.totals.CheckTimeouts == 0 {
+		return s.verdict
+	}
+	return fmt.Sprintf("%s (%s)", s.verdict, passes.DescribeCheckTimeouts(s.totals.CheckTimeouts))
 }
 
 // Command runs labrun all.
@@ -81,7 +91,7 @@ func Command(ctx context.Context, args []string) error {
 	}
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	for _, s := range steps {
-		fmt.Fprintf(table, "%s\t%s\n", s.name, s.verdict)
+		fmt.Fprintf(table, "%s\t%s\n", s.name, s.result())
 	}
 	if !slices.ContainsFunc(steps, func(s *step) bool { return s.run != nil }) {
 		failed = errors.New("no lab of this checkout is written yet")
@@ -91,19 +101,21 @@ func Command(ctx context.Context, args []string) error {
 
 // plan lists Raft and its check, and then the other labs in the order of the course.
 func plan(subject *testcmd.Subject, common, testFlags []string) (steps []*step) {
-	add := func(name string, written bool, run func(context.Context, []string) error, args []string) {
-		s := &step{name, run, slices.Concat(args, common), "not run"}
+	add := func(s *step, written bool, args []string) {
+		s.args, s.verdict = slices.Concat(args, common), "not run"
 		if !written {
 			s.run, s.verdict = nil, "not written"
 		}
 		steps = append(steps, s)
 	}
-	testArgs := func(name string, lab *labtree.Tree) []string {
-		return slices.Concat([]string{name}, testFlags, testcmd.PartsOnly(lab))
+	addTest := func(name string, written bool, lab *labtree.Tree) {
+		s := &step{name: "test " + name}
+		s.run = s.totals.Command
+		add(s, written, slices.Concat([]string{name}, testFlags, testcmd.PartsOnly(lab)))
 	}
 	own := subject.Impl == "own" || subject.Tree.Attached
-	add("test raft", !own || subject.Tree.Written(), testcmd.Command, testArgs("raft", subject.Tree))
-	add("check", !own || subject.Tree.Written(), checkcmd.Command, nil)
+	addTest("raft", !own || subject.Tree.Written(), subject.Tree)
+	add(&step{name: "check", run: checkcmd.Command}, !own || subject.Tree.Written(), nil)
 	var labs []*labtree.Tree
 	for _, name := range subject.Tree.Packages() {
 		if found, err := subject.Tree.For(name); err == nil && own {
@@ -113,7 +125,7 @@ func plan(subject *testcmd.Subject, common, testFlags []string) (steps []*step) 
 	slices.SortStableFunc(labs, func(a, b *labtree.Tree) int { return a.Order() - b.Order() })
 	for _, lab := range labs {
 		name := strings.TrimSuffix(filepath.Base(lab.Dir), "1")
-		add("test "+name, lab.Written(), testcmd.Command, testArgs(name, lab))
+		addTest(name, lab.Written(), lab)
 	}
 	return steps
 }

@@ -32,6 +32,9 @@ type Document struct {
 	Failures    []FailureRecord `json:"failures"`
 	Runs        []RunRecord     `json:"runs"`
 	Machine     MachineRecord   `json:"machine"`
+
+	// CheckTimeouts counts the runs that passed only because their linearizability check timed out.
+	CheckTimeouts int `json:"check_timeouts"`
 }
 
 // Tool is what wrote the document.
@@ -95,6 +98,9 @@ type RunRecord struct {
 	// Experiments are the facts that further runs have shown about a failure.
 	Experiments []string `json:"experiments,omitempty"`
 
+	// CheckTimedOut is true if the run passed only because its linearizability check timed out.
+	CheckTimedOut bool `json:"check_timed_out,omitempty"`
+
 	Seed     uint64 `json:"seed,omitempty"`
 	Repeat   string `json:"repeat,omitempty"`   // the command that repeats a run that failed or has a finding
 	Diverged string `json:"diverged,omitempty"` // with -verify, the first difference from the second run
@@ -115,6 +121,7 @@ func (r *Report) Document(d Document) *Document {
 	}
 	d.Wall, d.Passes, d.Jobs = r.Wall.Seconds(), r.Job.Count, r.Job.Jobs
 	d.Abandoned, d.Violations = r.Abandoned, r.Violations()
+	d.CheckTimeouts = r.CheckTimeouts()
 	d.Passed = !r.Unsuccessful() && r.Abandoned == 0 && len(r.Runs) > 0
 	d.Machine = MachineRecord{CPUs: r.CPUs, Late: r.Machine.Worst.Seconds()}
 	d.Tests, d.Failures, d.Runs = []TestRecord{}, []FailureRecord{}, []RunRecord{}
@@ -147,6 +154,7 @@ func (r *Run) record() RunRecord {
 		Late: max(r.Load.Runner.Worst, r.Probe.Worst).Seconds(), Reason: r.Failure.Text, Blame: r.Blame,
 		Log: absolute(r.Log), Trace: absolute(r.Trace), Page: absolute(r.Page), Finding: r.Finding,
 		Fallback: r.Fallback, Unpaced: r.Unpaced, Notes: r.Notes, Experiments: r.Experiments, Seed: r.Seed, Diverged: r.Diverged,
+		CheckTimedOut: r.CheckTimedOut,
 	}
 	if r.Failed() || r.Finding != "" {
 		rec.Repeat = r.Repeat

@@ -81,6 +81,9 @@ type Run struct {
 	Fallback  string
 	restarted time.Time // when the second attempt started, if there was one
 
+	// CheckTimedOut is true if the run passed only because its linearizability check timed out.
+	CheckTimedOut bool
+
 	Failure failure.Summary // if it failed
 	Log     string          // path of the whole output, if it failed
 	Trace   string          // path of its trace, if kept

@@ -187,6 +187,7 @@ func (v *view) close(r *Report) {
 	}
 	v.unread(&text, "", r.Runs...)
 	r.unnoticed(&text)
+	r.listCheckTimeouts(&text)
 	r.divergences(&text)
 	r.suggestCheck(&text)
 	if v.job.Real && (v.job.Count > 1 || r.Abandoned > 0 || r.Failed() > 0) {

@@ -45,7 +45,8 @@ type options struct {
 	lib          string
 	cargoFeature string
 	scenarios    Scenarios // may be nil
-	raftFlags    []string  // the flags that labrun check needs to find the same Raft
+	totals       *Totals
+	raftFlags    []string // the flags that labrun check needs to find the same Raft
 
 	isPartImplied bool // part is not from the command line, but from -keep or the working directory
 }

@@ -116,6 +116,7 @@ func (s *session) runJob(ctx context.Context, once once) error {
 	}
 	started := time.Now().UTC()
 	report := passes.Do(ctx, job)
+	s.totals.CheckTimeouts += report.CheckTimeouts()
 	s.saveFailed(report)
 	if err := s.document(ctx, s.overlay.Tree, report, started); err != nil {
 		return err

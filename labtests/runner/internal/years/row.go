@@ -19,6 +19,7 @@ type Row struct {
 	Package        *labtree.Tree // with that to test; nil if the checkout is damaged
 	Parts          []string
 	Passed, Failed int
+	CheckTimeouts  int           // tests that passed only because their linearizability check timed out
 	Time           time.Duration // of all tests, in wall time
 	RPCs           int           // of those tests that tell; -1 if none does
 	Remark         string        // what else there is to say, such as why nothing ran
@@ -33,6 +34,7 @@ func (r *Row) Take(d *passes.Document) {
 		r.Passed += test.Passed
 		r.Failed += test.Failed
 	}
+	r.CheckTimeouts = d.CheckTimeouts
 	r.Time = time.Duration(d.Wall * float64(time.Second))
 	r.RPCs = -1
 	for _, run := range d.Runs {
@@ -40,6 +42,18 @@ func (r *Row) Take(d *passes.Document) {
 			r.RPCs = max(r.RPCs, 0) + *run.RPCs
 		}
 	}
+}
+
+// lastColumn returns the remark, and the number of checks that timed out if there were any.
+func (r Row) lastColumn() string {
+	var parts []string
+	if r.Remark != "" {
+		parts = append(parts, r.Remark)
+	}
+	if r.CheckTimeouts > 0 {
+		parts = append(parts, passes.DescribeCheckTimeouts(r.CheckTimeouts))
+	}
+	return strings.Join(parts, "; ")
 }
 
 // Write prints the table.
@@ -61,7 +75,7 @@ func Write(out io.Writer, rows []Row) error {
 			rpcs = strconv.Itoa(r.RPCs)
 		}
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%d\t%d\t%s\t%s\t%s\n",
-			year, filepath.Base(r.Dir), pkg, strings.Join(r.Parts, " "), r.Passed, r.Failed, seconds, rpcs, r.Remark)
+			year, filepath.Base(r.Dir), pkg, strings.Join(r.Parts, " "), r.Passed, r.Failed, seconds, rpcs, r.lastColumn())
 	}
 	return table.Flush()
 }

@@ -16,13 +16,13 @@ import (
 func TestTake(t *testing.T) {
 	rpcs := []int{20, 18}
 	d := &passes.Document{
-		Wall:  1.25,
+		Wall: 1.25, CheckTimeouts: 2,
 		Tests: []passes.TestRecord{{Passed: 2, Failed: 1}, {Passed: 1, Skipped: 1}},
 		Runs:  []passes.RunRecord{{RPCs: &rpcs[0]}, {}, {RPCs: &rpcs[1]}},
 	}
 	var r Row
 	r.Take(d)
-	if r.Passed != 3 || r.Failed != 1 || r.Time != 1250*time.Millisecond || r.RPCs != 38 {
+	if r.Passed != 3 || r.Failed != 1 || r.Time != 1250*time.Millisecond || r.RPCs != 38 || r.CheckTimeouts != 2 {
 		t.Errorf("got %+v", r)
 	}
 	r.Take(&passes.Document{})
@@ -36,6 +36,7 @@ func TestWrite(t *testing.T) {
 	rows := []Row{
 		{Checkout: Checkout{Dir: "/labs/mine", Tree: tree}, Package: &labtree.Tree{Dir: "/labs/mine/src/kvraft"}, Parts: []string{"2A", "2B"}, Passed: 9, Failed: 1, Time: 61250 * time.Millisecond, RPCs: 700},
 		{Checkout: Checkout{Dir: "/labs/bad"}, RPCs: -1, Remark: "has no config.go"},
+		{Checkout: Checkout{Dir: "/labs/slow", Tree: tree}, Passed: 3, CheckTimeouts: 2, RPCs: -1},
 	}
 	var out strings.Builder
 	if err := Write(&out, rows); err != nil {
@@ -45,13 +46,14 @@ func TestWrite(t *testing.T) {
 		{"year", "checkout", "package", "parts", "passed", "failed", "seconds", "RPCs"},
 		{"2021", "mine", "kvraft", "2A", "2B", "9", "1", "61.2", "700"},
 		{"?", "bad", "-", "0", "0", "-", "-", "has", "no", "config.go"},
+		{"2021 slow - 3 0 - - 2 runs passed only because the linearizability check timed out"},
 	}
 	for i, line := range strings.Split(strings.TrimSpace(out.String()), "\n") {
 		if i >= len(want) || strings.Join(strings.Fields(line), " ") != strings.Join(want[i], " ") {
 			t.Errorf("line %d is %q", i, line)
 		}
 	}
-	if rows[0].OK() || rows[1].OK() || !(Row{Passed: 1}).OK() {
+	if rows[0].OK() || rows[1].OK() || !rows[2].OK() {
 		t.Error("wrong verdict")
 	}
 }
