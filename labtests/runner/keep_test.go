@@ -6,18 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/fixture"
 )
-
-// checkerFallback matches the notice of a test that labrun repeats in real time because of the
-// linearizability checker. This tree imports the checker, so labrun cannot charge its comparisons,
-// and after many concurrent appends they can stop the virtual clock before the checker times out.
-var checkerFallback = regexp.MustCompile(`Linearizable3[AB] runs in real time: a long computation stops the virtual clock, at (porcupine@|models/)`)
 
 // A key/value service that knows only the Raft of the lab runs on Pontoon's, in
 // the API of an early year and of a late one. Its clients never rest.
@@ -37,13 +31,9 @@ func TestKeepAServiceThatWorks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	code, out, words = whole.run(nil, "-part", "kv", "-keep", "kvraft")
+	code, out, words = whole.run(nil, "-part", "kv", "-keep", "kvraft", "-virtual")
 	if code != 0 || strings.Count(out, "... Passed --") != 26 {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
-	}
-	others := checkerFallback.ReplaceAllString(words, "")
-	if !strings.Contains(words, "(2023 lab, virtual time)") || regexp.MustCompile(`runs? in real time: `).MatchString(others) {
-		t.Errorf("only the checker may need real time:\n%s", words)
 	}
 }
 

@@ -3,61 +3,89 @@
 package clock
 
 import (
+	"fmt"
+	"reflect"
 	"sync/atomic"
 	"time"
 )
 
 // The linearizability checker can take exponential time, so the labs give it a timeout, and most
 // accept the history when it expires. The checker therefore sleeps for the CPU time that it uses.
-// Too high a charge would accept histories that the checker rejects in real time.
+// Too high a charge would accept histories that the checker rejects in real time, so it is an estimate
+// for a fast machine, which has a CPU for each key. The speed of this machine has no part in it.
 
-// A seeded run estimates the checker's CPU time from these costs, which were measured on three histories.
+// Each cost is about half of the least that porcupine 1.0.3 needed on an AMD EPYC of 2.45 GHz, on
+// histories of 19 to 10,000 operations.
 const (
-	stepCost       = time.Microsecond
-	comparisonCost = 30 * time.Nanosecond
+	// stepCost is for trying an operation on the model.
+	stepCost = 10 * time.Nanosecond
+	// stateCost is for looking up the next state, if the model allows the operation.
+	stateCost = 70 * time.Nanosecond
+	// wordCost is added to stateCost for every 64 operations of the key. A state has a bit for each.
+	wordCost = 2 * time.Nanosecond
+	// comparisonCost is for comparing that state with one that was visited before.
+	comparisonCost = 5 * time.Nanosecond
 )
 
 // checkerSleep is the estimated CPU time between two sleeps.
 const checkerSleep = time.Millisecond
 
-var checkerSteps, checkerCPU, busyCheckers atomic.Int64
+// checkerCPU is the sum of the charges, and stateWords the least size of a state in the present check.
+var checkerCPU, stateWords atomic.Int64
 
-// CheckerStep lets the timeout of the lab's linearizability checker expire in a test that runs on a
-// virtual clock. That clock does not advance while code computes, so CheckerStep periodically
-// sleeps for as long as the checker has computed. The labrun tool inserts a call before each
-// operation that the checker tries on its model.
-func CheckerStep() {
-	if seeded {
-		chargeChecker(stepCost)
-	} else if virtual && checkerSteps.Add(1)%16 == 0 {
-		used := cpuTime()
-		paceChecker(min(used-time.Duration(checkerCPU.Swap(int64(used))), 50*time.Millisecond))
-	}
-}
-
-// CheckerComparison is like [CheckerStep], for the time that the linearizability checker spends
-// comparing a new state with the states that it has already visited. A single step can need
-// thousands of these comparisons. The labrun tool inserts a call before each one.
-func CheckerComparison() {
-	if seeded {
-		chargeChecker(comparisonCost)
-	}
-}
-
-// chargeChecker adds to the estimate, and sleeps when it passes a multiple of checkerSleep. The
-// checker has a goroutine for each key, and these share the cluster's CPUs.
-func chargeChecker(cost time.Duration) {
-	if time.Duration(checkerCPU.Add(int64(cost)))%checkerSleep >= cost {
+// CheckerKeys records the size of the history that the lab's linearizability checker is about to
+// search. The argument is a slice with the slice of each key's operations. The labrun tool passes it
+// the result of the model's Partition.
+func CheckerKeys(keys any) {
+	all := reflect.ValueOf(keys)
+	if all.Kind() != reflect.Slice || all.Type().Elem().Kind() != reflect.Slice || all.Len() == 0 {
 		return
 	}
-	share := max(1, float64(busyCheckers.Add(1))/cluster.cpus)
-	paceChecker(time.Duration(share * float64(checkerSleep)))
-	busyCheckers.Add(-1)
+	fewest := all.Index(0).Len()
+	for i := range all.Len() {
+		fewest = min(fewest, all.Index(i).Len())
+	}
+	stateWords.Store(int64(fewest / 64))
 }
 
-// paceChecker sleeps for d of CPU time, unless the run is unpaced.
-func paceChecker(d time.Duration) {
-	if !unpaced(d) {
-		time.Sleep(held.add(d))
+// CheckerResult lets the timeout of the lab's linearizability checker expire in a test that runs on a
+// virtual clock. That clock does not advance while code computes, so CheckerResult periodically
+// sleeps for as long as a fast machine would have computed. The labrun tool passes it the first result
+// of the model's Step, which says whether the model allows the operation.
+func CheckerResult(isAllowed bool) {
+	if !isAllowed {
+		chargeChecker(stepCost)
+		return
+	}
+	chargeChecker(stepCost + stateCost + wordCost*time.Duration(stateWords.Load()))
+	Step() // the estimate can be so low that the watchdog would stop the test
+}
+
+// CheckerStep is [CheckerResult] for an operation that the model allows. Older releases of the labrun
+// tool insert a call before each step.
+func CheckerStep() { CheckerResult(true) }
+
+// CheckerComparison is like [CheckerResult], for the time that the linearizability checker spends
+// comparing a new state with the states that it has already visited. A single step can need
+// thousands of these comparisons. The labrun tool inserts a call before each one.
+func CheckerComparison() { chargeChecker(comparisonCost) }
+
+// CheckerTimeout prints that a check has timed out. The labrun tool inserts a call into the checker
+// of 2018, whose tests do not report that.
+func CheckerTimeout() {
+	fmt.Println("info: the linearizability check timed out, so the test accepts the history")
+}
+
+// chargeChecker adds to the estimate, and sleeps when it passes a multiple of checkerSleep, unless
+// the run is unpaced. The checker has a goroutine for each key, and their sleeps overlap.
+func chargeChecker(cost time.Duration) {
+	if !virtual {
+		return
+	}
+	ignoreSync()
+	total := time.Duration(checkerCPU.Add(int64(cost)))
+	observeSync()
+	if total%checkerSleep < cost && !unpaced(checkerSleep) {
+		time.Sleep(held.add(checkerSleep))
 	}
 }

@@ -1,9 +1,11 @@
 package pace
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -21,7 +23,8 @@ var checkerCode = regexp.MustCompile(`Step:|func ` + cacheSearch)
 
 // paceChecker lets virtual time pass while the key/value lab checks a history for
 // linearizability. The check can take exponential time, so the lab gives it a timeout, which
-// would never expire. The checker calls the Step function of a model in the tree at every step.
+// would never expire. The checker calls the functions of a model in the tree: Partition once, to
+// split the history by key, and Step at every step.
 //
 // After concurrent appends, the search of the checker's cache takes far longer than the steps, so
 // it is charged too. Since 2025 the checker is outside the tree, and the labs have no appends.
@@ -37,28 +40,48 @@ func paceChecker(plan *rewrite.Plan) {
 		if err != nil {
 			continue
 		}
-		f := plan.PackageIn(dir)
-		charged := map[*ast.BlockStmt]bool{} // several models may share a Step
-		charge := func(body *ast.BlockStmt, function string) {
-			if body != nil && !charged[body] {
-				charged[body] = true
-				f.Insert(name, set.Position(body.Lbrace).Offset+1, " "+clockName+"."+function+"();")
-			}
-		}
-		ast.Inspect(file, func(n ast.Node) bool {
-			charge(stepOf(file, n), "CheckerStep")
-			charge(searchLoop(n), "CheckerComparison")
-			return true
-		})
-		if len(charged) == 0 {
+		edits := checkerEdits(file)
+		if len(edits) == 0 {
 			continue
 		}
-		f.Import(name, set.Position(file.Name.End()).Offset, clockName, virtual.ClockPackage)
-		if f.Name == "" {
-			f.Name = file.Name.Name
-			plan.Include(f)
+		f := plan.Include(plan.PackageIn(dir))
+		for pos, text := range edits {
+			f.Insert(name, set.Position(pos).Offset, text)
 		}
+		f.Import(name, set.Position(file.Name.End()).Offset, clockName, virtual.ClockPackage)
 	}
+}
+
+// checkerEdits returns the text to insert at each position. A function that several models share is edited once.
+func checkerEdits(file *ast.File) map[token.Pos]string {
+	const first, second = rewrite.Prefix + "first", rewrite.Prefix + "second"
+	edits := map[token.Pos]string{}
+	// observe passes the first result of a function to a function of package clock.
+	observe := func(fn *ast.FuncLit, results, observer string) {
+		signature := types.ExprString(&ast.FuncType{Params: &ast.FieldList{}, Results: fn.Type.Results})
+		edits[fn.Body.Lbrace+1] = fmt.Sprintf(" %s := %s {", results, signature)
+		edits[fn.Body.Rbrace] = fmt.Sprintf("}(); %s.%s(%s); return %s ", clockName, observer, first, results)
+	}
+	ast.Inspect(file, func(n ast.Node) bool {
+		if step := modelFunction(file, n, "Step", 3, 2); step != nil && returnsBoolFirst(step) {
+			observe(step, first+", "+second, "CheckerResult")
+		}
+		if partition := modelFunction(file, n, "Partition", 1, 1); partition != nil {
+			observe(partition, first, "CheckerKeys")
+		}
+		if body := searchLoop(n); body != nil {
+			edits[body.Lbrace+1] = " " + clockName + ".CheckerComparison();"
+		}
+		if clause := silentTimeout(n); clause != nil {
+			edits[clause.Colon+1] = " " + clockName + ".CheckerTimeout();"
+		}
+		return true
+	})
+	return edits
+}
+
+func returnsBoolFirst(fn *ast.FuncLit) bool {
+	return types.ExprString(fn.Type.Results.List[0].Type) == "bool"
 }
 
 // searchLoop returns the body of the first range loop if n declares cacheSearch, and otherwise nil.
@@ -73,31 +96,49 @@ func searchLoop(n ast.Node) *ast.BlockStmt {
 	return nil
 }
 
-// stepOf is the body of a field Step, a function of the file or one without a
-// name: from a state, an input and an output to whether they fit, and the next
-// state.
-func stepOf(file *ast.File, n ast.Node) *ast.BlockStmt {
+// silentTimeout returns the case in which the checker of 2018 times out, if n declares its function.
+// That function then returns true, so the test cannot print the timeout as the later ones do.
+func silentTimeout(n ast.Node) *ast.CommClause {
+	fn, ok := n.(*ast.FuncDecl)
+	if !ok || fn.Name.Name != "CheckOperationsTimeout" || fn.Body == nil {
+		return nil
+	}
+	for node := range ast.Preorder(fn.Body) {
+		if clause, ok := node.(*ast.CommClause); ok {
+			if _, discardsValue := clause.Comm.(*ast.ExprStmt); discardsValue { // the other case receives a result
+				return clause
+			}
+		}
+	}
+	return nil
+}
+
+// modelFunction returns the function that n assigns to a field of a model, if it has these numbers of
+// parameters and results. That is a function literal, or a function of the file.
+func modelFunction(file *ast.File, n ast.Node, name string, params, results int) *ast.FuncLit {
 	field, ok := n.(*ast.KeyValueExpr)
 	if !ok {
 		return nil
 	}
-	if key, ok := field.Key.(*ast.Ident); !ok || key.Name != "Step" {
+	if key, ok := field.Key.(*ast.Ident); !ok || key.Name != name {
 		return nil
 	}
-	var kind *ast.FuncType
-	var body *ast.BlockStmt
-	switch step := field.Value.(type) {
+	var found *ast.FuncLit
+	switch value := field.Value.(type) {
 	case *ast.FuncLit:
-		kind, body = step.Type, step.Body
+		found = value
 	case *ast.Ident:
 		for _, decl := range file.Decls {
-			if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv == nil && fn.Name.Name == step.Name {
-				kind, body = fn.Type, fn.Body
+			if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv == nil && fn.Name.Name == value.Name {
+				found = &ast.FuncLit{Type: fn.Type, Body: fn.Body}
 			}
 		}
 	}
-	if body == nil || kind.Params.NumFields() != 3 || kind.Results.NumFields() != 2 {
+	if found == nil || found.Body == nil {
 		return nil
 	}
-	return body
+	if found.Type.Params.NumFields() != params || found.Type.Results.NumFields() != results {
+		return nil
+	}
+	return found
 }
