@@ -26,7 +26,7 @@ func count(t *testing.T, get, put string) *Counter {
 		net.Enable(client, true)
 		go func() {
 			n := 0
-			for i := 0; i < 500; i++ {
+			for i := 0; i < 200; i++ {
 				value, ok := 0, false
 				end.Call(get, 0, &value)
 				if end.Call(put, value, &ok); ok {

@@ -62,6 +62,7 @@ func CallWithoutRaft() {
 	if !virtual {
 		return
 	}
+	requireYields()
 	rpcTimes := 1
 	if rand.IntN(slowCallOneIn) == 0 {
 		rpcTimes = 2

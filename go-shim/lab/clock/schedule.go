@@ -79,6 +79,16 @@ func newStrategy(key uint64, test string) strategy {
 	return s
 }
 
+// requireYields gives yields to a seed that has none. Without them, the handlers of a single server run one
+// after another, and the synchronization within encoding/gob hides their races from the race detector.
+//
+//go:norace
+func requireYields() {
+	if seeded && plan.yieldRate == 0 { // only the goroutine that has the turn uses the plan
+		plan.yieldRate = 4
+	}
+}
+
 // mix is a step of SplitMix64.
 func mix(z uint64) uint64 {
 	z += 0x9e3779b97f4a7c15
