@@ -1,14 +1,14 @@
 /* A program has closed some of its standard descriptors. None of them becomes a file of the store. */
+#define _DEFAULT_SOURCE /* for syscall */
 #include <fcntl.h>
-#include <pthread.h>
-#include <sched.h>
+#include <stdarg.h>
+#include <sys/syscall.h>
 
 #include "journal.h"
 
 enum { STANDARD = 3, ALL = (1 << STANDARD) - 1 };
 
 static int originals[STANDARD];
-static pthread_mutex_t serving = PTHREAD_MUTEX_INITIALIZER;
 
 /* A set has one bit for each standard descriptor. */
 static void close_standard(int set) {
@@ -46,36 +46,46 @@ static void closed_descriptors_stay_closed(void) {
     OK(close_store());
 }
 
-static void *print_while_serving(void *printed) {
-    while (pthread_mutex_trylock(&serving) != 0) {
-        for (int fd = 0; fd < STANDARD; fd++) *(int *)printed += write(fd, "a line\n", 7) > 0;
-        sched_yield();
+#ifdef __linux__
+static int is_printing, attempts, printed;
+
+/* The library calls this function in place of the system's, to move what it has just opened above the standard
+ * descriptors. Another thread could print at that moment. */
+int fcntl(int fd, int command, ...) {
+    long argument = 0;
+    if (command == F_DUPFD_CLOEXEC) {
+        va_list rest;
+        va_start(rest, command);
+        argument = va_arg(rest, int);
+        va_end(rest);
     }
-    pthread_mutex_unlock(&serving);
-    return NULL;
+    if (is_printing) {
+        attempts++;
+        for (int standard = 0; standard < STANDARD; standard++) printed += write(standard, "a line\n", 7) > 0;
+    }
+    return (int)syscall(SYS_fcntl, fd, command, argument);
 }
 
-static void another_thread_prints_into_no_file(void) {
-    PontoonStatus status = PONTOON_OK;
-    pthread_t printer;
-    int printed = 0;
-    pthread_mutex_lock(&serving);
+static void print_during_an_open_reaches_no_file(void) {
     close_standard(ALL);
-    CHECK(pthread_create(&printer, NULL, print_while_serving, &printed) == 0);
-    for (int i = 0; i < 10 && status == PONTOON_OK; i++) status = restart_and_append();
-    pthread_mutex_unlock(&serving);
-    pthread_join(printer, NULL);
+    is_printing = 1;
+    PontoonStatus status = restart_and_append();
+    is_printing = 0;
     restore_standard();
+    CHECK(attempts > 0); /* at least the directory is moved */
     CHECK(printed == 0);
     OK(status);
     CHECK(entries_after_crash() == acknowledged);
     OK(close_store());
 }
+#endif
 
 int main(void) {
     for (int fd = 0; fd < STANDARD; fd++) originals[fd] = dup(fd);
     with_new_store(closed_descriptors_stay_closed);
-    with_new_store(another_thread_prints_into_no_file);
+#ifdef __linux__
+    with_new_store(print_during_an_open_reaches_no_file);
+#endif
     puts("closed_descriptors: ok");
     return 0;
 }
