@@ -3,72 +3,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
-#include <sys/resource.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 
-#include "journal.h"
-
-typedef PontoonStatus (*Action)(void);
-
-static pid_t child;
-static int to_child;
-
-/* Forks a child, which runs the actions that in_child sends. */
-static void start_child(void) {
-    int ends[2];
-    Action action;
-    CHECK(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0);
-    child = fork();
-    CHECK(child >= 0);
-    to_child = ends[0];
-    close(ends[child == 0 ? 0 : 1]);
-    if (child != 0) return;
-    while (read(ends[1], &action, sizeof action) == sizeof action) {
-        PontoonStatus status = action();
-        CHECK(write(ends[1], &status, sizeof status) == sizeof status);
-    }
-    close_store(); /* as an exit handler would */
-    _exit(0);
-}
-
-static void begin_in_child(Action action) { CHECK(write(to_child, &action, sizeof action) == sizeof action); }
-
-static PontoonStatus result_of_child(void) {
-    PontoonStatus status;
-    CHECK(read(to_child, &status, sizeof status) == sizeof status);
-    return status;
-}
-
-static PontoonStatus in_child(Action action) {
-    begin_in_child(action);
-    return result_of_child();
-}
-
-static void end_child(void) {
-    int status;
-    close(to_child);
-    CHECK(waitpid(child, &status, 0) == child && status == 0);
-}
-
-static PontoonStatus expect_outdated(void) {
-    CHECK_STATUS(PONTOON_ERR_STORAGE, append());
-    CHECK(strstr(message, "since a fork") != NULL);
-    CHECK_STATUS(PONTOON_ERR_STORAGE, pontoon_store_drop(store, 1, NULL, 0));
-    return PONTOON_OK;
-}
-
-static int is_locked(void) { return pontoon_store_check("store", message, sizeof message, NULL) == PONTOON_ERR_BUSY; }
-
-/* The last record that the manifest calls durable, if it is below 256. */
-static int marked_record(void) {
-    uint8_t fields[4][8];
-    FILE *manifest = fopen("store/manifest", "rb");
-    CHECK(manifest != NULL && fread(fields, sizeof fields, 1, manifest) == 1 && fclose(manifest) == 0);
-    return fields[3][0];
-}
+#include "child.h"
 
 static void idle_child_leaves_the_lock(void) {
     start_child();
@@ -78,6 +16,45 @@ static void idle_child_leaves_the_lock(void) {
     OK(append());
     OK(close_store());
     CHECK(marked_record() == 2);
+}
+
+static void idle_child_leaves_the_manifest(void) {
+    start_child();
+    end_child();
+    CHECK(marked_record() == 0);
+    OK(close_store());
+}
+
+static void idle_child_leaves_the_lock_before_the_first_save(void) {
+    OK(close_store());
+    OK(open_store());
+    start_child();
+    end_child();
+    CHECK(is_locked());
+    OK(close_store());
+}
+
+static void reopen_to_read(void) {
+    OK(close_store());
+    OK(pontoon_store_open_read_only("store", &store, message, sizeof message));
+}
+
+static void idle_child_leaves_the_lock_of_a_reader(void) {
+    PontoonStore writer;
+    reopen_to_read();
+    start_child();
+    end_child();
+    CHECK_STATUS(PONTOON_ERR_BUSY, pontoon_store_open("store", &writer, NULL, 0));
+    OK(close_store());
+}
+
+static void reader_unlocks_beside_its_child(void) {
+    reopen_to_read();
+    start_child();
+    OK(close_store());
+    OK(open_store());
+    end_child();
+    OK(close_store());
 }
 
 static void outdated_child_leaves_the_manifest(void) {
@@ -109,6 +86,19 @@ static void outdated_parent_cannot_save(void) {
     end_child();
 }
 
+/* The shrink removes files that the parent would reuse for its next segment. */
+static void shrink_in_a_child_outdates_the_parent(void) {
+    for (int i = 0; i < 4; i++) OK(append_segment());
+    OK(pontoon_store_drop(store, 1, NULL, 0));
+    acknowledged = 0;
+    start_child();
+    OK(in_child(shrink));
+    OK(expect_outdated());
+    end_child();
+    CHECK_STATUS(PONTOON_ERR_STORAGE, close_store());
+    CHECK(entries_after_crash() == 0);
+}
+
 static void daemon_saves_before_its_parent_closes(void) {
     start_child();
     OK(in_child(append_segment));
@@ -118,17 +108,6 @@ static void daemon_saves_before_its_parent_closes(void) {
     CHECK(marked_record() == 1 + ENTRIES_PER_SEGMENT);
 }
 
-static PontoonStatus with_descriptors_below(int limit, Action action) {
-    struct rlimit usual, lower;
-    CHECK(getrlimit(RLIMIT_NOFILE, &usual) == 0);
-    lower = usual;
-    lower.rlim_cur = (rlim_t)limit;
-    CHECK(setrlimit(RLIMIT_NOFILE, &lower) == 0);
-    PontoonStatus status = action();
-    CHECK(setrlimit(RLIMIT_NOFILE, &usual) == 0);
-    return status;
-}
-
 static PontoonStatus append_without_descriptors(void) { return with_descriptors_below(0, append); }
 
 /* A daemon may have given up the rights or the descriptors that it would need. */
@@ -136,6 +115,15 @@ static void daemon_takes_over_without_a_free_descriptor(void) {
     start_child();
     OK(in_child(append_without_descriptors));
     OK(close_store());
+    CHECK(entries_after_crash() == 2 && is_locked());
+    end_child();
+}
+
+/* The daemon cannot read the manifest or list the files, so they count as unchanged. */
+static void daemon_takes_over_a_closed_store_without_a_free_descriptor(void) {
+    start_child();
+    OK(close_store());
+    OK(in_child(append_without_descriptors));
     CHECK(entries_after_crash() == 2 && is_locked());
     end_child();
 }
@@ -226,17 +214,20 @@ static void child_reopens_while_its_parent_waits(void) {
     end_child();
 }
 
-static void reopen_beside_child(void) {
-    start_child();
-    OK(close_store());
-    OK(open_store());
-}
-
 static void child_cannot_save_beside_a_new_owner(void) {
     reopen_beside_child();
     OK(in_child(expect_outdated));
     end_child();
     CHECK(is_locked());
+    OK(close_store());
+}
+
+/* Unlike a failed save, a failed shrink leaves the store usable, so only the guard stops the next call. */
+static void child_stays_outdated_after_a_failed_takeover(void) {
+    reopen_beside_child();
+    CHECK_STATUS(PONTOON_ERR_STORAGE, in_child(shrink));
+    OK(in_child(expect_outdated));
+    end_child();
     OK(close_store());
 }
 
@@ -315,6 +306,23 @@ static void child_cannot_save_without_the_lock(void) {
     OK(close_store());
 }
 
+static void daemon_locks_only_at_its_first_save(void) {
+    start_child();
+    OK(close_store());
+    OK(in_child(append));
+    OK(in_child(deny_locks));
+    OK(in_child(append));
+    CHECK(entries_after_crash() == 3 && is_locked());
+    end_child();
+}
+
+/* The idle child has released nothing, so the daemon has no reason to lock again. */
+static void daemon_needs_no_lock_after_an_idle_child_has_closed(void) {
+    start_child();
+    end_child();
+    daemon_needs_no_lock_that_it_has_inherited();
+}
+
 /* The store begins a segment in a reused file, which neither the save nor the close can add to the manifest. */
 static void child_with_an_unlisted_segment_cannot_hide_a_later_record(void) {
     while (acknowledged < 2 * ENTRIES_PER_SEGMENT - 1) OK(append());
@@ -340,11 +348,17 @@ static void child_with_an_unlisted_segment_cannot_hide_a_later_record(void) {
 
 int main(void) {
     with_new_store(idle_child_leaves_the_lock);
+    with_new_store(idle_child_leaves_the_manifest);
+    with_new_store(idle_child_leaves_the_lock_before_the_first_save);
+    with_new_store(idle_child_leaves_the_lock_of_a_reader);
+    with_new_store(reader_unlocks_beside_its_child);
     with_new_store(outdated_child_leaves_the_manifest);
     with_new_store(outdated_child_cannot_save);
     with_new_store(outdated_parent_cannot_save);
+    with_new_store(shrink_in_a_child_outdates_the_parent);
     with_new_store(daemon_saves_before_its_parent_closes);
     with_new_store(daemon_takes_over_without_a_free_descriptor);
+    with_new_store(daemon_takes_over_a_closed_store_without_a_free_descriptor);
     with_new_store(daemon_repeats_a_save_that_lacked_a_descriptor);
     with_new_store(daemon_saves_while_a_segment_is_missing);
     with_new_store(daemon_saves_after_its_parent_closes);
@@ -353,6 +367,7 @@ int main(void) {
     for (int i = 0; i < 5; i++) with_new_store(daemon_saves_while_its_parent_closes);
     with_new_store(child_reopens_while_its_parent_waits);
     with_new_store(child_cannot_save_beside_a_new_owner);
+    with_new_store(child_stays_outdated_after_a_failed_takeover);
     with_new_store(child_cannot_overwrite_a_later_record);
     with_new_store(child_cannot_overwrite_a_later_segment);
     with_new_store(child_cannot_reuse_a_removed_file);
@@ -360,6 +375,8 @@ int main(void) {
 #ifdef __linux__
     with_new_store(daemon_needs_no_lock_that_it_has_inherited);
     with_new_store(child_cannot_save_without_the_lock);
+    with_new_store(daemon_locks_only_at_its_first_save);
+    with_new_store(daemon_needs_no_lock_after_an_idle_child_has_closed);
     with_new_store(child_with_an_unlisted_segment_cannot_hide_a_later_record);
 #endif
     puts("fork: ok");
