@@ -51,7 +51,7 @@ pub enum Error {
 
 /// What [`Error::Io`] was doing if, and only if, it reports a lack of file descriptors.
 const GETTING_DESCRIPTOR: &str = "get a file descriptor for";
-/// What [`Error::Io`] was doing if, and only if, it reports that the store's files are not in their place.
+/// What [`Error::Io`] was doing if, and only if, it reports that the store's files are displaced or truncated.
 const USING: &str = "use";
 /// `ENFILE` and `EMFILE`, which have these numbers on every Unix.
 const DESCRIPTOR_ERRORS: [i32; 2] = [23, 24];
@@ -65,7 +65,7 @@ impl Error {
         }
     }
 
-    /// The error for a file or a directory that is missing, or was replaced.
+    /// The error for a file or a directory that is missing, or was replaced or truncated.
     pub(crate) fn displaced(file: String, cause: impl fmt::Display) -> Error {
         Error::Io {
             doing: USING,

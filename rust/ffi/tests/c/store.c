@@ -159,6 +159,24 @@ static void elsewhere(const char *folder) {
     OK(pontoon_store_close(store, NULL, 0));
 }
 
+static void truncated_segment_is_reported(const char *folder) {
+    PontoonStore store;
+    PontoonStored stored;
+    PontoonSave save = {1, &stored};
+    char error[256];
+    memset(&stored, 0, sizeof stored);
+    stored.struct_size = sizeof stored;
+    stored.term = 1;
+    CHECK(chdir(folder) == 0);
+    OK(pontoon_store_open("truncated", &store, NULL, 0));
+    OK(pontoon_store_save(store, &save, 1, NULL, 0));
+    CHECK(truncate("truncated/log-1", 0) == 0);
+    CHECK_STATUS(PONTOON_ERR_STORAGE, pontoon_store_check_files(store, error, sizeof error));
+    CHECK(strstr(error, "log-1: it was truncated") != NULL);
+    OK(pontoon_store_close(store, NULL, 0));
+    CHECK(chdir("/") == 0);
+}
+
 int main(void) {
     char folder[] = "/tmp/pontoon-store-XXXXXX", command[64];
     CHECK(mkdtemp(folder) != NULL);
@@ -166,6 +184,7 @@ int main(void) {
     lives(folder);
     refusals(folder);
     elsewhere(folder);
+    truncated_segment_is_reported(folder);
     sprintf(command, "rm -r %s", folder);
     CHECK(system(command) == 0);
     puts("store: ok");

@@ -17,4 +17,5 @@ mod paths;
 mod processes;
 mod reads;
 mod shrink;
+mod truncation;
 mod volume;
