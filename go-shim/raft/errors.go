@@ -66,8 +66,8 @@ var (
 // methods then return the error. A command whose Propose was waiting may still be committed.
 var (
 	// ErrStorage: Storage.Save failed. The node does not retry, because it cannot know what is
-	// durable. Create a new node with New. A node whose log files were deleted reports ErrStorage too,
-	// but keeps running, so that Backup can save its state.
+	// durable. Create a new node with New. A node whose log files were deleted or truncated reports
+	// ErrStorage too, but keeps running, so that Backup can save its state.
 	ErrStorage = errors.New("raft: writing to storage failed")
 	// ErrRestore: FSM.Restore failed.
 	ErrRestore = errors.New("raft: restoring a snapshot failed")

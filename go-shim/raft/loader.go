@@ -91,7 +91,8 @@ func (r *replica) failLoad(load core.Load, cause error) {
 	if cause == nil {
 		cause = errors.New("the storage does not have it")
 	}
-	if l.failure == nil || l.failedIndex != index {
+	isNew := l.failure == nil || l.failedIndex != index
+	if isNew && !r.disk.isTruncated {
 		r.logLater(slog.LevelError, "raft: reading the log failed: check the disk", "index", index, "error", cause)
 	}
 	l.failedIndex, l.failure = index, cause
@@ -108,12 +109,19 @@ func (r *replica) loadError() error {
 	if l.failure == nil || l.failedIndex <= r.state.DeliveredIndex {
 		return nil
 	}
+	if r.disk.isTruncated { // disk.lost has the advice
+		return fmt.Errorf("%w: the log cannot be read from entry %d on, because its files were truncated: %w",
+			ErrApplyStalled, l.failedIndex, l.failure)
+	}
 	return fmt.Errorf("%w: the log cannot be read from entry %d on: %w: check the disk, and %s",
 		ErrApplyStalled, l.failedIndex, l.failure, remedy)
 }
 
 // loadWarning reports an applied entry that cannot be read, until a snapshot has taken its place.
 func (r *replica) loadWarning() error {
+	if r.disk.isTruncated {
+		return nil // that is reported as a fault, and no snapshot can be stored
+	}
 	l := &r.loader
 	if l.failure == nil || l.failedIndex > r.state.DeliveredIndex || l.failedIndex <= r.state.SnapshotIndex {
 		return nil
@@ -136,6 +144,8 @@ func (r *replica) blocksFollower() bool {
 // noteCorruptLog takes the result of an attempt to retire the log files that cannot be read.
 func (r *replica) noteCorruptLog(cause error) {
 	switch wasCorrupt := r.disk.corrupt != nil; {
+	case r.disk.isTruncated:
+		cause = nil // the truncation explains the failed reads, and the log retires no file after it
 	case cause != nil && !wasCorrupt:
 		r.logLater(slog.LevelError, "raft: a log file is corrupt, and this server cannot restart until it is removed", "error", cause)
 	case cause == nil && wasCorrupt:

@@ -31,7 +31,7 @@ const (
 
 // intakeState is what decideIntake needs to know about the server.
 type intakeState struct {
-	isLogLost bool // the log files have vanished
+	isLogLost bool // the log files have vanished or were truncated
 	isLogFull bool
 	// awaitsOwnEntry is true if a command that this server has forwarded is not in its log yet, and the
 	// log is within the allowance for that.

@@ -48,7 +48,7 @@ func CheckSnapshot(storage Storage, snapshotDir string) (path string, err error)
 
 // isUnusable verifies the stored snapshot's file, and has it replaced if it is missing or corrupt.
 func (n *Node) isUnusable(ctx context.Context, index uint64, name string) bool {
-	err := n.files.Verify(ctx, name)
+	err := n.checkSnapshotFile(ctx, name)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if err != nil && ctx.Err() == nil && name == n.replica.snapshots.name {
@@ -91,6 +91,9 @@ func (c *checked) Read(b []byte) (int, error) {
 	c.size += uint64(n)
 	if err == io.EOF && (c.size != c.ref.Size || !bytes.Equal(c.digest.Sum(nil), c.ref.Digest)) {
 		err = fmt.Errorf("%w: snapshot %s: %s", ErrCorrupt, c.file.Name(), remedy)
+		if cause := snapdir.CompareLength(c.file.Name(), c.size, c.ref.Size); cause != nil {
+			err = fmt.Errorf("%w: snapshot %w: restore the file; %s", ErrCorrupt, cause, remedy)
+		}
 	}
 	return n, err
 }

@@ -1,11 +1,14 @@
 package raft
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/snapdir"
 )
 
 // A running node has its state in the FSM, so it can replace a snapshot file that is corrupt or
@@ -99,7 +102,7 @@ func (n *Node) verifySnapshotSoon(name string, isResumed bool) {
 // verifySnapshot is the verifier goroutine.
 func (n *Node) verifySnapshot(name string) {
 	r := n.replica
-	err := n.files.Verify(r.ctx, name)
+	err := n.checkSnapshotFile(r.ctx, name)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s := &r.snapshots
@@ -113,6 +116,28 @@ func (n *Node) verifySnapshot(name string) {
 	case stopAnnouncing:
 		r.uploads.forgetTransfersOf(name)
 	}
+}
+
+// checkSnapshotFile verifies a file. It checks the length first, because that names the cause more precisely.
+func (n *Node) checkSnapshotFile(ctx context.Context, name string) error {
+	if err := n.checkNotTruncated(name); err != nil {
+		return err
+	}
+	return n.files.Verify(ctx, name)
+}
+
+// checkNotTruncated returns an error if name is the stored snapshot's file, and that is known to be too short.
+func (n *Node) checkNotTruncated(name string) error {
+	n.mu.Lock()
+	stored, size := n.replica.snapshots.name, n.replica.snapshots.size
+	n.mu.Unlock()
+	if name != stored {
+		return nil
+	}
+	if err := n.files.CheckLength(name, size); errors.Is(err, snapdir.ErrTruncated) {
+		return err
+	}
+	return nil
 }
 
 // noteCorruptSnapshot reports that the file of the snapshot at index is unusable, and replaces it.

@@ -12,7 +12,7 @@ import "pontoon.dev/go-shim/internal/core"
 // A Storage on disk may also have the method below, as storage.Group does. The node calls it once per
 // election timeout, even during Save. It rejects commands and entries while the method fails.
 //
-//	func (s *MyStorage) CheckFiles() error // fails if the files were deleted
+//	func (s *MyStorage) CheckFiles() error // fails if the files were deleted or truncated
 type Storage interface {
 	// Load returns the state that all calls of Save so far have produced, including the calls before
 	// a restart. It returns the zero Stored if nothing was ever saved. raft.New calls it once, except on

@@ -20,8 +20,8 @@ const pauseMin, pauseMax = 10 * time.Millisecond, 200 * time.Millisecond
 // ErrShortage marks a lack of descriptors that has no errno, because the library has reported it.
 var ErrShortage = errors.New("no file descriptor is free")
 
-// ErrDisplaced marks a save that waits because the log's files were moved or replaced. The error of that save also
-// matches ErrShortage, so that it is retried.
+// ErrDisplaced marks a save that waits because the log's files were moved, replaced or truncated. The error of that
+// save also matches ErrShortage, so that it is retried.
 var ErrDisplaced = errors.New("the log's files are not in their place")
 
 // IsShortage reports whether err is a lack of descriptors, in the process or in the whole system.

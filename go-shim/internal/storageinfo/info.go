@@ -2,7 +2,15 @@
 // description once, with Of.
 package storageinfo
 
-import "pontoon.dev/go-shim/internal/descriptors"
+import (
+	"errors"
+
+	"pontoon.dev/go-shim/internal/descriptors"
+)
+
+// ErrTruncated marks an error of CheckFiles whose cause is a file that was shortened in place. Unlike a file that
+// was moved, it cannot return, and its entries cannot be read.
+var ErrTruncated = errors.New("a file of the log was truncated")
 
 // Info describes a storage. The zero value is a custom storage without any optional method.
 type Info struct {
