@@ -70,7 +70,7 @@ func TestShortenedSnapshotIsNamedAndReplaced(t *testing.T) {
 				c.must(err)
 				err = notice(node, func() { c.truncateFiles(c.dirs[follower], "*.snapshot", 1015) })
 				for _, err := range []error{err, node.Health()} {
-					if !errors.Is(err, raft.ErrCorrupt) || !strings.Contains(err.Error(), "was truncated from 1016 to 1015 bytes") {
+					if !errors.Is(err, raft.ErrCorrupt) || !strings.Contains(err.Error(), "was truncated and has 1015 of its 1016 bytes") {
 						c.Fatalf("got %v, want ErrCorrupt with the cause", err)
 					}
 				}

@@ -14,7 +14,7 @@ import (
 
 func TestCheckFilesTellsEveryGroupWhetherTheLogWasTruncated(t *testing.T) {
 	for _, isTruncated := range []bool{true, false} {
-		log := filepath.Join(t.TempDir(), "it was truncated from 2 to 1 bytes") // a path does not count as the cause
+		log := filepath.Join(t.TempDir(), "it was truncated and has 1 of its 2 bytes") // a path does not count as the cause
 		disk, err := storage.Open(log)
 		if err != nil {
 			t.Fatal(err)

@@ -42,7 +42,7 @@ fn a_shortened_segment_is_reported_with_its_lengths() {
             let path = root.path().join(name);
             set_length(&path, bytes);
             let expected = format!(
-                "cannot use {}: it was truncated from 4096 to {bytes} bytes",
+                "cannot use {}: it was truncated and has {bytes} of its 4096 bytes",
                 path.display()
             );
             assert_eq!(store.check_files().unwrap_err().to_string(), expected);
