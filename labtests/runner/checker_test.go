@@ -41,6 +41,17 @@ var Model = struct {
 	Step:      func(state, input, output int) (ok bool, next int) { return state == output, state },
 }
 
+type state int
+
+// Shadowed must compile, although its parameter hides the type of a result.
+var Shadowed = struct {
+	Step func(state, int, int) (bool, state)
+}{Step: func(state state, _, _ int) (bool, state) { return true, state }}
+
+var Blank = struct {
+	Step func(int, int, int) (bool, int)
+}{Step: func(_, _, _ int) (_ bool, next int) { return true, 0 }}
+
 func partition(keys [][]int) [][]int { return keys }
 `
 

@@ -43,6 +43,16 @@ import "time"
 var booted = time.Now()
 
 func uptime() time.Duration { return time.Since(booted) }
+
+func timed(work func()) (call, end int64) {
+	call = int64(time.Since(booted))
+	work()
+	return call, int64(time.Since(booted))
+}
+
+type span struct{ begun time.Time }
+
+func beginSpan() span { return span{time.Now()} }
 `
 
 const orderSource = `package journal
@@ -78,6 +88,7 @@ const orderTest = `package kvsrv
 
 import (
 	"testing"
+	"time"
 
 	"6.5840/journal"
 )
@@ -86,7 +97,21 @@ func TestOrderInOwnPackage(t *testing.T) { journal.CheckOrder(t, journal.Recorde
 
 func TestOrderInTests(t *testing.T) {
 	testRecorders["Service"] = func(work func()) (int64, int64) { call := uptime(); work(); return int64(call), int64(uptime()) }
+	testRecorders["Timed"] = func(work func()) (int64, int64) { return timed(work) }
+	testRecorders["Span"] = func(work func()) (int64, int64) {
+		s := beginSpan()
+		work()
+		return int64(s.begun.Sub(booted)), int64(time.Since(booted))
+	}
+	testRecorders["Variadic"] = func(work func()) (int64, int64) { return do(work, "get", "key") }
 	journal.CheckOrder(t, testRecorders)
+}
+
+// do has the parameters of a logging function.
+func do(work func(), operation string, arguments ...string) (int64, int64) {
+	call := time.Now().UnixNano()
+	work()
+	return call, time.Now().UnixNano()
 }
 
 func TestOrderTakesNoTime(t *testing.T) {
@@ -148,30 +173,30 @@ import (
 	"6.5840/notes"
 )
 
-func serve() {
+func serve(id func() int64) {
 	begun := time.Now()
 	if os.Getenv("CHATTY") != "" {
 		age := time.Since(begun)
 		fmt.Println("logged", age)
 		notes.Add()
 	}
-	fmt.Println("readings:", time.Now().UnixNano(), time.Since(begun), "id:", newID())
+	own, age, ofTest := time.Now().UnixNano(), time.Since(begun), id()
+	fmt.Println("readings:", own, age, ofTest)
 }
-
-func newID() string { return fmt.Sprint(time.Now().UnixNano()) }
 `
 
 const chattyTest = `package kvsrv
 
 import (
 	"testing"
+	"time"
 
 	"6.5840/notes"
 )
 
 func TestChatty(t *testing.T) {
 	notes.Add()
-	serve()
+	serve(func() int64 { return time.Now().UnixNano() })
 }
 `
 

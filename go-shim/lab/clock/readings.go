@@ -11,7 +11,7 @@ import (
 // Programs rely on two properties of a real clock that the virtual one lacks: consecutive
 // readings differ, and timers fire slightly late.
 
-var lastNano, lastMicro, lastStamp atomic.Int64
+var lastNano, lastMicro atomic.Int64
 
 // increasing returns now, or a value that is one step above the last one if that is greater.
 func increasing(last *atomic.Int64, now, step int64) int64 {
@@ -43,19 +43,6 @@ func NowMicro(now time.Time) time.Time {
 		return now
 	}
 	return time.UnixMicro(increasing(&lastMicro, now.UnixMicro(), 1))
-}
-
-// Stamp is like [Now], for the times in a history of operations. Each result is later than the previous
-// one by at least the resolution. The linearizability checker takes operations with equal times for
-// concurrent, and would then accept a client that misses its own write.
-//
-// Stamp has no effect on the results of Now, so a harness may log with it without changing the run.
-func Stamp(now time.Time, resolution time.Duration) time.Time {
-	if !virtual || !inBubble(now) {
-		return now
-	}
-	stamp := increasing(&lastStamp, now.UnixNano(), int64(resolution))
-	return now.Add(time.Duration(stamp - now.UnixNano()))
 }
 
 // inBubble reports whether a result of time.Now is from the virtual clock.

@@ -18,7 +18,7 @@ func TestOwnClockReplacesTheFilesOfAnOlderCheckout(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, want := range map[string]string{"readings.go": "func Stamp(", "process/socket.go": "package process"} {
+	for name, want := range map[string]string{"stamps.go": "func Stamp(", "process/socket.go": "package process"} {
 		if !strings.Contains(files[filepath.Join(older, "go-shim/lab/clock", name)], want) {
 			t.Errorf("%s has no %q", name, want)
 		}

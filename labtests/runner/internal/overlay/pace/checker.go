@@ -54,20 +54,18 @@ func paceChecker(plan *rewrite.Plan) {
 
 // checkerEdits returns the text to insert at each position. A function that several models share is edited once.
 func checkerEdits(file *ast.File) map[token.Pos]string {
-	const first, second = rewrite.Prefix + "first", rewrite.Prefix + "second"
 	edits := map[token.Pos]string{}
 	// observe passes the first result of a function to a function of package clock.
-	observe := func(fn *ast.FuncLit, results, observer string) {
-		signature := types.ExprString(&ast.FuncType{Params: &ast.FieldList{}, Results: fn.Type.Results})
-		edits[fn.Body.Lbrace+1] = fmt.Sprintf(" %s := %s {", results, signature)
-		edits[fn.Body.Rbrace] = fmt.Sprintf("}(); %s.%s(%s); return %s ", clockName, observer, first, results)
+	observe := func(fn *ast.FuncLit, observer string) {
+		result := nameFirstResult(fn.Type.Results, edits)
+		edits[fn.Body.Lbrace+1] = fmt.Sprintf(" defer func() { %s.%s(%s) }();", clockName, observer, result)
 	}
 	ast.Inspect(file, func(n ast.Node) bool {
 		if step := modelFunction(file, n, "Step", 3, 2); step != nil && returnsBoolFirst(step) {
-			observe(step, first+", "+second, "CheckerResult")
+			observe(step, "CheckerResult")
 		}
 		if partition := modelFunction(file, n, "Partition", 1, 1); partition != nil {
-			observe(partition, first, "CheckerKeys")
+			observe(partition, "CheckerKeys")
 		}
 		if body := searchLoop(n); body != nil {
 			edits[body.Lbrace+1] = " " + clockName + ".CheckerComparison();"
@@ -78,6 +76,28 @@ func checkerEdits(file *ast.File) map[token.Pos]string {
 		return true
 	})
 	return edits
+}
+
+// nameFirstResult returns the name of a function's first result. If that has none, it adds the edits that name it.
+func nameFirstResult(results *ast.FieldList, edits map[token.Pos]string) string {
+	const name = rewrite.Prefix + "result"
+	first := results.List[0]
+	switch {
+	case len(first.Names) > 0 && first.Names[0].Name != "_":
+		return first.Names[0].Name
+	case len(first.Names) > 0:
+		edits[first.Pos()] = name
+		return name + "_"
+	case !results.Opening.IsValid():
+		edits[first.Pos()] = "(" + name + " "
+		edits[first.End()] = ")"
+		return name
+	}
+	edits[first.Pos()] = name + " "
+	for _, other := range results.List[1:] {
+		edits[other.Pos()] = "_ "
+	}
+	return name
 }
 
 func returnsBoolFirst(fn *ast.FuncLit) bool {

@@ -11,19 +11,8 @@ import (
 )
 
 // The linearizability checker takes two operations for concurrent if one begins at the very time at
-// which the other returns, and the virtual clock stands still between the two. So the code that may
-// record a history reads the clock through clock.Stamp, whose results are distinct and in order.
-
-// place is a position in a lab tree.
-type place struct {
-	dir, file string
-	offset    int
-}
-
-// stamps has the places of the readings that go through clock.Stamp.
-type stamps map[place]bool
-
-func (p *parsed) placeOf(name string, n ast.Node) place { return place{p.Dir, name, p.Offset(n.Pos())} }
+// which the other returns, and the virtual clock stands still between the two. So a lab that may record
+// a history reads the clock through clock.Stamp and clock.StampNow, whose results are distinct and in order.
 
 // stampForms replaces each function of package time that reads the clock. The first argument is the
 // file's name for that package, and the second is the present. A function literal also fits where
@@ -34,48 +23,85 @@ var stampForms = map[string]string{
 	"Until": "func(" + timeName + " %[1]s.Time) %[1]s.Duration { return " + timeName + ".Sub(%[2]s) }",
 }
 
-// stampHistories edits the readings of the clock in all code that may record a history.
-func stampHistories(plan *rewrite.Plan) stamps {
-	stamped := stamps{}
-	for _, r := range findRecorders(plan) {
-		for _, reading := range r.readings(r.code) {
-			timePackage := r.Source(reading.function.X)
-			now := fmt.Sprintf("%s.Stamp(%s.Now(), %d)", clockName, timePackage, reading.resolution)
-			text := fmt.Sprintf(stampForms[reading.function.Sel.Name], timePackage, now)
-			r.Replace(r.name, r.Offset(reading.function.Pos()), r.Offset(reading.function.End()), text)
-			r.Import(r.name, r.Offset(r.Syntax[r.name].Name.End()), clockName, virtual.ClockPackage)
-			plan.Include(r.Files)
-			stamped[r.placeOf(r.name, reading.function)] = true
-		}
-		r.keepTestsForInstants(r.name, r.code)
+// stampHistories edits the readings of the clock, and reports whether the lab may record a history.
+// If so, it has edited every time.Now that needs it.
+func stampHistories(plan *rewrite.Plan) bool {
+	recorders, others := findRecorders(plan)
+	if len(recorders) == 0 {
+		return false
 	}
-	return stamped
+	for _, file := range recorders {
+		file.stamp(plan, func(ast.Decl) bool { return true })
+	}
+	called := calledNames(recorders)
+	for _, file := range others {
+		file.stamp(plan, func(decl ast.Decl) bool {
+			fn, ok := decl.(*ast.FuncDecl)
+			return ok && called[fn.Name.Name] && file.returnsTime(fn)
+		})
+	}
+	return true
 }
 
-// reading is a mention of time.Now, time.Since or time.Until.
+// stamp edits the readings in a file. mayRecord reports whether a declaration may take the times of a history.
+func (f sourceFile) stamp(plan *rewrite.Plan, mayRecord func(ast.Decl) bool) {
+	for _, decl := range f.syntax().Decls {
+		for _, r := range f.readings(decl) {
+			stamper := r.stamper(mayRecord(decl))
+			if stamper == "" {
+				continue
+			}
+			timePackage := f.Source(r.function.X)
+			now := fmt.Sprintf("%s.%s(%s.Now(), %d)", clockName, stamper, timePackage, r.resolution)
+			text := fmt.Sprintf(stampForms[r.function.Sel.Name], timePackage, now)
+			f.Replace(f.name, f.Offset(r.function.Pos()), f.Offset(r.function.End()), text)
+			f.Import(f.name, f.Offset(f.syntax().Name.End()), clockName, virtual.ClockPackage)
+			plan.Include(f.Files)
+		}
+		f.keepTestsForInstants(decl)
+	}
+}
+
+// reading is a mention of time.Now, time.Since or time.Until, outside the arguments of a print.
 type reading struct {
 	function   *ast.SelectorExpr
 	resolution time.Duration // the unit to which the code truncates the result
+	inPrinter  bool          // it is in a function that looks like logging code
+	isConsumed bool          // the code only compares the result, or waits for that long
 }
 
-// readings returns the readings whose results may end up in a history. That excludes the ones that
-// are printed, slept for or only compared, so that logging has no effect on a run.
-func (p *parsed) readings(code ast.Node) []reading {
+// stamper returns the function of package clock for the reading, or "" if it stays as it is.
+func (r reading) stamper(mayRecord bool) string {
+	switch {
+	case r.function.Sel.Name == "Now" && !r.inPrinter:
+		return "StampNow" // seeds and IDs must differ too
+	case !mayRecord || r.isConsumed:
+		return "" // logging would shift the result, and so change the run
+	default:
+		return "Stamp"
+	}
+}
+
+// readings returns the readings of the clock in a declaration.
+func (p *parsed) readings(decl ast.Decl) []reading {
 	var found []reading
-	excluded := map[ast.Node]bool{}
-	microsecondsEnd := token.NoPos // of the expression that is being converted to microseconds
-	ast.Inspect(code, func(n ast.Node) bool {
+	fn, isFunction := decl.(*ast.FuncDecl)
+	inPrinter := isFunction && rewrite.IsPrinter(fn)
+	compared := map[ast.Expr]bool{}
+	waitEnd := token.NoPos         // of the sleep or timer that is being visited
+	microsecondsEnd := token.NoPos // of the conversion to microseconds that is being visited
+	ast.Inspect(decl, func(n ast.Node) bool {
 		switch n := n.(type) {
-		case *ast.FuncDecl:
-			return !rewrite.IsPrinter(n)
 		case *ast.BinaryExpr:
 			if isComparison(n) {
-				excluded[n.X] = p.isDuration(n.X)
-				excluded[n.Y] = p.isDuration(n.Y)
+				compared[calledFunction(n.X)] = true
+				compared[calledFunction(n.Y)] = true
 			}
 		case *ast.CallExpr:
-			isWait := durationWrappers[p.TimeFunction(n)] != ""
-			return !excluded[n] && !isWait && !rewrite.IsPrint(n)
+			if durationWrappers[p.TimeFunction(n)] != "" {
+				waitEnd = max(waitEnd, n.End())
+			}
+			return !rewrite.IsPrint(n)
 		case *ast.SelectorExpr:
 			if n.Sel.Name == "Microseconds" || n.Sel.Name == "UnixMicro" {
 				microsecondsEnd = max(microsecondsEnd, n.End())
@@ -83,11 +109,12 @@ func (p *parsed) readings(code ast.Node) []reading {
 			if stampForms[p.TimeName(n)] == "" {
 				break
 			}
-			resolution := time.Nanosecond
+			r := reading{function: n, resolution: time.Nanosecond, inPrinter: inPrinter}
+			r.isConsumed = compared[n] || n.Pos() < waitEnd
 			if n.Pos() < microsecondsEnd {
-				resolution = time.Microsecond
+				r.resolution = time.Microsecond
 			}
-			found = append(found, reading{n, resolution})
+			found = append(found, r)
 		}
 		return true
 	})
@@ -96,22 +123,24 @@ func (p *parsed) readings(code ast.Node) []reading {
 
 func isComparison(e *ast.BinaryExpr) bool { return e.Op.Precedence() == token.EQL.Precedence() }
 
-// isDuration reports whether an expression is a call of time.Since or time.Until.
-func (p *parsed) isDuration(e ast.Expr) bool {
-	call, ok := e.(*ast.CallExpr)
-	return ok && (p.TimeFunction(call) == "Since" || p.TimeFunction(call) == "Until")
+// calledFunction returns the function that an expression calls, or nil if it is not a call.
+func calledFunction(e ast.Expr) ast.Expr {
+	if call, ok := e.(*ast.CallExpr); ok {
+		return call.Fun
+	}
+	return nil
 }
 
 // keepTestsForInstants changes time.Since(begun) == 0 into time.Since(begun) <= 0. With this test, the
-// bundled labs notice that an operation took no time. As a stamp, begun can be ahead of the clock.
-func (p *parsed) keepTestsForInstants(name string, code ast.Node) {
-	ast.Inspect(code, func(n ast.Node) bool {
+// bundled labs notice that an operation took no time. As a stamp, begun is slightly ahead of the clock.
+func (f sourceFile) keepTestsForInstants(decl ast.Decl) {
+	ast.Inspect(decl, func(n ast.Node) bool {
 		test, ok := n.(*ast.BinaryExpr)
-		if !ok || test.Op != token.EQL || p.Source(test.Y) != "0" {
+		if !ok || test.Op != token.EQL || f.Source(test.Y) != "0" {
 			return true
 		}
-		if call, ok := test.X.(*ast.CallExpr); ok && p.TimeFunction(call) == "Since" {
-			p.Replace(name, p.Offset(test.OpPos), p.Offset(test.OpPos)+len("=="), "<=")
+		if call, ok := test.X.(*ast.CallExpr); ok && f.TimeFunction(call) == "Since" {
+			f.Replace(f.name, f.Offset(test.OpPos), f.Offset(test.OpPos)+len("=="), "<=")
 		}
 		return true
 	})

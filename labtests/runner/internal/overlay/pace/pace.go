@@ -18,7 +18,8 @@ import (
 
 // Apply makes the edits. The package to test must also get the entry point of package virtual.
 func Apply(plan *rewrite.Plan) error {
-	adaptToClock(plan, stampHistories(plan))
+	isStamped := stampHistories(plan)
+	adaptToClock(plan, isStamped)
 	markTimeLimits(plan)
 	if !plan.Tree.OfRaft() {
 		paceChecker(plan)

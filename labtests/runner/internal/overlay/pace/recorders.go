@@ -11,51 +11,50 @@ import (
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
 
-// recorder is a file, or a function in it, that may take the times of a history.
-type recorder struct {
+// sourceFile is a file of a parsed package.
+type sourceFile struct {
 	*parsed
-	name string // of the file
-	code ast.Node
+	name string
 }
 
-// findRecorders returns the code that may take the times of a history: the tests, the harness, and the
-// packages of the tree that these import. Of the student's own code it returns as little as it can,
-// because a line of logging there would shift the later readings, and so change the run.
-func findRecorders(plan *rewrite.Plan) []recorder {
-	var recorders, students []recorder
+func (f sourceFile) syntax() *ast.File { return f.Syntax[f.name] }
+
+// findRecorders returns the files that may take the times of a history: the tests, the harness, any file
+// that imports the checker, and the packages of the tree that these import. The others are the remaining
+// files of the packages under test. The Raft lab has no recorders unless a file imports the checker.
+func findRecorders(plan *rewrite.Plan) (recorders, others []sourceFile) {
 	for _, f := range plan.TestedAndBelow() {
 		for _, file := range filesOf(f, f == plan.Tested) {
 			if f.IsHarness(file.name) || file.importsChecker() {
 				recorders = append(recorders, file)
 			} else {
-				students = append(students, file)
+				others = append(others, file)
 			}
 		}
 	}
-	if plan.Tree.OfRaft() && !slices.ContainsFunc(recorders, recorder.importsChecker) {
-		return nil
+	if plan.Tree.OfRaft() && !slices.ContainsFunc(recorders, sourceFile.importsChecker) {
+		return nil, nil
 	}
-	recorders = withImports(plan, recorders)
-	return append(recorders, clockHelpers(students, recorders)...)
+	return withImports(plan, recorders), others
 }
 
 // filesOf returns the files of a package, apart from those that labrun has added.
-func filesOf(f *rewrite.Files, withTests bool) []recorder {
-	var files []recorder
+func filesOf(f *rewrite.Files, withTests bool) []sourceFile {
+	var files []sourceFile
 	for _, p := range []*parsed{parse(f), {f.ParseExternalTests()}} {
 		for _, name := range p.Names() {
 			if withTests || !strings.HasSuffix(name, "_test.go") {
-				files = append(files, recorder{p, name, p.Syntax[name]})
+				files = append(files, sourceFile{p, name})
 			}
 		}
 	}
 	return files
 }
 
-// imports returns the import paths of the recorder's file.
-func (r recorder) imports() []string {
+// imports returns the import paths of the file.
+func (f sourceFile) imports() []string {
 	var paths []string
-	for _, spec := range r.Syntax[r.name].Imports {
+	for _, spec := range f.syntax().Imports {
 		if imported, err := strconv.Unquote(spec.Path.Value); err == nil {
 			paths = append(paths, imported)
 		}
@@ -64,14 +63,14 @@ func (r recorder) imports() []string {
 }
 
 // importsChecker reports whether the file imports the course's checker, by either of its names.
-func (r recorder) importsChecker() bool {
-	return slices.ContainsFunc(r.imports(), func(imported string) bool {
+func (f sourceFile) importsChecker() bool {
+	return slices.ContainsFunc(f.imports(), func(imported string) bool {
 		return path.Base(imported) == "porcupine" || path.Base(imported) == "linearizability"
 	})
 }
 
 // withImports adds the files of the tree's other packages that the recorders import, directly or not.
-func withImports(plan *rewrite.Plan, recorders []recorder) []recorder {
+func withImports(plan *rewrite.Plan, recorders []sourceFile) []sourceFile {
 	seen := map[string]bool{}
 	for _, f := range plan.TestedAndBelow() {
 		seen[f.Dir] = true
@@ -90,30 +89,23 @@ func withImports(plan *rewrite.Plan, recorders []recorder) []recorder {
 	return recorders
 }
 
-// clockHelpers returns the functions in the student's files that return a time, and that a recorder calls.
-func clockHelpers(students, recorders []recorder) []recorder {
+// calledNames returns the names of the functions and methods that the files call.
+func calledNames(files []sourceFile) map[string]bool {
 	called := map[string]bool{}
-	for _, r := range recorders {
-		ast.Inspect(r.code, func(n ast.Node) bool {
+	for _, file := range files {
+		for n := range ast.Preorder(file.syntax()) {
 			if call, ok := n.(*ast.CallExpr); ok {
 				called[rewrite.CalledName(call)] = true
 			}
-			return true
-		})
-	}
-	var helpers []recorder
-	for _, file := range students {
-		for _, decl := range file.Syntax[file.name].Decls {
-			if fn, ok := decl.(*ast.FuncDecl); ok && called[fn.Name.Name] && file.returnsTime(fn) {
-				helpers = append(helpers, recorder{file.parsed, file.name, fn})
-			}
 		}
 	}
-	return helpers
+	return called
 }
 
-// returnsTime reports whether the only result of a function has a type in which code keeps a time.
+// returnsTime reports whether a result of a function has a type in which code keeps a time.
 func (p *parsed) returnsTime(fn *ast.FuncDecl) bool {
 	results, _ := p.TypesOf(fn.Type.Results)
-	return len(results) == 1 && slices.Contains([]string{"int64", "time.Duration", "time.Time"}, results[0])
+	return slices.ContainsFunc(results, func(result string) bool {
+		return result == "int64" || result == "time.Duration" || result == "time.Time"
+	})
 }
