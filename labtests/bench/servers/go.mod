@@ -8,7 +8,6 @@ require (
 	github.com/hashicorp/raft-wal v0.4.0
 	github.com/lni/dragonboat/v4 v4.0.0-20250723143628-076c7f6497dc
 	github.com/tidwall/redcon v1.6.4
-	golang.org/x/sys v0.51.0
 	pontoon.dev/go-shim v0.0.0
 )
 
@@ -61,6 +60,7 @@ require (
 	golang.org/x/crypto v0.62.0 // indirect
 	golang.org/x/exp v0.0.0-20220827204233-334a2380cb91 // indirect
 	golang.org/x/net v0.65.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
 )
 
 replace pontoon.dev/go-shim => ../../../go-shim

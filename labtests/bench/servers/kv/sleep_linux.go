@@ -1,9 +1,8 @@
 package kv
 
 import (
+	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // sleepExactly blocks the calling thread in nanosleep for d.
@@ -17,7 +16,7 @@ func sleepExactly(d time.Duration) {
 	// A signal, such as Go's preemption signal, ends nanosleep early with EINTR. The clock gives the remaining
 	// time, because the remainder that nanosleep reports would add the delay of each interruption.
 	for end := time.Now().Add(d); d > 0; d = time.Until(end) {
-		remaining := unix.NsecToTimespec(d.Nanoseconds())
-		_ = unix.Nanosleep(&remaining, nil)
+		remaining := syscall.NsecToTimespec(d.Nanoseconds())
+		_ = syscall.Nanosleep(&remaining, nil)
 	}
 }

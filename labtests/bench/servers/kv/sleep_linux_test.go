@@ -4,22 +4,21 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 func TestSignalsDoNotShortenASleep(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	thread := unix.Gettid()
+	thread := syscall.Gettid()
 
 	var isDone atomic.Bool
 	var sender sync.WaitGroup
 	sender.Go(func() {
 		for !isDone.Load() {
-			if err := unix.Tgkill(unix.Getpid(), thread, unix.SIGURG); err != nil { // Go's preemption signal
+			if err := syscall.Tgkill(syscall.Getpid(), thread, syscall.SIGURG); err != nil { // Go's preemption signal
 				t.Error(err)
 				return
 			}

@@ -4,6 +4,6 @@ package kv
 
 import "time"
 
-// sleepExactly sleeps for d. Package unix has no nanosleep for macOS, where Go's timers wait in kqueue, whose timeout
+// sleepExactly sleeps for d. Package syscall has no nanosleep for macOS, where Go's timers wait in kqueue, whose timeout
 // is not rounded to milliseconds.
 func sleepExactly(d time.Duration) { time.Sleep(d) }
