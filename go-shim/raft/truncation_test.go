@@ -119,6 +119,40 @@ func TestServerWhoseLogIsEmptiedDuringItsReplayGivesABackup(t *testing.T) {
 	})
 }
 
+// The first server has the only copy of most writes in its memory, so it must not refer to the new leader.
+func TestServerWithoutItsLogGivesABackupIfTheLeaderHasAppliedLess(t *testing.T) {
+	keepLog := func(config *raft.Config) { config.SnapshotBytes = 1 << 30 }
+	runBulk(t, bulkOptions{isOnDisk: true, configure: keepLog}, func(c *bulk) {
+		first, second, third := c.roles()
+		c.write(first, 40, 512<<10)
+		for _, id := range []uint64{second, third} {
+			c.catchesUp(id, first)
+			c.Crash(id)
+			c.fsms[id].applyTime.Store(int64(time.Second))
+			c.Start(id)
+		}
+		written := c.Nodes[first].State().AppliedIndex
+		c.truncateFiles(c.logDirs[first], "log-*", 0)
+		c.Until("another leader", func() bool {
+			leader := c.Nodes[first].State().Leader
+			return leader == second || leader == third
+		})
+		time.Sleep(time.Second) // it commits an entry, which the first server rejects
+		c.truncateFiles(c.logDirs[second], "log-*", 0)
+		c.truncateFiles(c.logDirs[third], "log-*", 0)
+		time.Sleep(time.Minute)
+
+		if applied := max(c.Nodes[second].State().AppliedIndex, c.Nodes[third].State().AppliedIndex); applied >= written {
+			c.Fatalf("another server has applied %d of %d entries", applied, written)
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		if info, err := c.Nodes[first].Backup(ctx, io.Discard); err != nil || info.Index < written {
+			c.Errorf("Backup returns %+v, %v, want index %d", info, err, written)
+		}
+	})
+}
+
 func TestSnapshotsAndDownloadsAreNotTakenForTruncated(t *testing.T) {
 	bothKinds(t, bulkOptions{isOnDisk: true, stateBytes: bulkBytes}, func(c *bulk) {
 		leader, follower, _ := c.roles()
