@@ -50,6 +50,13 @@ func timed(work func()) (call, end int64) {
 	return call, int64(time.Since(booted))
 }
 
+func isTickEarly() bool {
+	armed, ticker := time.Now(), time.NewTicker(time.Second)
+	defer ticker.Stop()
+	<-ticker.C
+	return time.Since(armed) < time.Second
+}
+
 type span struct{ begun time.Time }
 
 func beginSpan() span { return span{time.Now()} }
@@ -98,13 +105,24 @@ func TestOrderInOwnPackage(t *testing.T) { journal.CheckOrder(t, journal.Recorde
 func TestOrderInTests(t *testing.T) {
 	testRecorders["Service"] = func(work func()) (int64, int64) { call := uptime(); work(); return int64(call), int64(uptime()) }
 	testRecorders["Timed"] = func(work func()) (int64, int64) { return timed(work) }
-	testRecorders["Span"] = func(work func()) (int64, int64) {
-		s := beginSpan()
-		work()
-		return int64(s.begun.Sub(booted)), int64(time.Since(booted))
-	}
 	testRecorders["Variadic"] = func(work func()) (int64, int64) { return do(work, "get", "key") }
 	journal.CheckOrder(t, testRecorders)
+}
+
+func TestOrderWithAServicesNow(t *testing.T) {
+	record := func(work func()) (int64, int64) {
+		s := beginSpan()
+		work()
+		return s.begun.UnixNano(), time.Now().UnixNano()
+	}
+	journal.CheckOrder(t, map[string]func(func()) (int64, int64){"Span": record})
+}
+
+func TestOrderKeepsAServicesTimersPunctual(t *testing.T) {
+	journal.Recorders["Since"](func() {})
+	if isTickEarly() {
+		t.Error("a ticker fired before its time")
+	}
 }
 
 // do has the parameters of a logging function.
@@ -148,7 +166,7 @@ func TestTimesOfAHistoryAreDistinctAndOrdered(t *testing.T) {
 	})
 	for _, seed := range []string{"1", "off"} {
 		code, out, words := l.run(nil, "kvsrv", "-keep", "kvsrv", "-virtual", "-run", "TestOrder", "-v", "-seed", seed)
-		if code != 0 || strings.Count(out, "--- PASS") != 4 {
+		if code != 0 || strings.Count(out, "--- PASS") != 6 {
 			t.Errorf("seed %s: exit code %d\n%s%s", seed, code, out, words)
 		}
 	}
@@ -173,15 +191,15 @@ import (
 	"6.5840/notes"
 )
 
-func serve(id func() int64) {
+func serve() {
 	begun := time.Now()
 	if os.Getenv("CHATTY") != "" {
 		age := time.Since(begun)
 		fmt.Println("logged", age)
 		notes.Add()
 	}
-	own, age, ofTest := time.Now().UnixNano(), time.Since(begun), id()
-	fmt.Println("readings:", own, age, ofTest)
+	id, age := time.Now().UnixNano(), time.Since(begun)
+	fmt.Println("readings:", id, age)
 }
 `
 
@@ -189,14 +207,13 @@ const chattyTest = `package kvsrv
 
 import (
 	"testing"
-	"time"
 
 	"6.5840/notes"
 )
 
 func TestChatty(t *testing.T) {
 	notes.Add()
-	serve(func() int64 { return time.Now().UnixNano() })
+	serve()
 }
 `
 

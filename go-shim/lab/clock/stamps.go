@@ -8,36 +8,37 @@ import (
 )
 
 // The linearizability checker takes operations with equal times for concurrent, and would then accept a
-// client that misses its own write. So the readings of a lab that may record a history form one
+// client that misses its own write. So the code that may record a history gets stamps, which form one
 // increasing sequence.
 //
-// A harness also logs with time.Since, and that must not change the seeds, IDs and deadlines that other
-// code takes from time.Now. So there is a gap before each result of time.Now, into which those readings fit.
+// A harness also logs with time.Since, and that must not change the seeds, IDs and deadlines of a Raft or a
+// service. So a stamp follows the results of Now, but has no effect on them.
 
-// stampGap is the room for the results of Stamp. If more of them come at one instant, they do shift StampNow.
-const stampGap = 100 * time.Nanosecond
-
-// lastStamp is the latest result of both functions, and lastSlot what StampNow has last planned to return.
-var lastStamp, lastSlot atomic.Int64
+var lastStamp atomic.Int64
 
 // Stamp takes a result of time.Now, and moves it forward if necessary, so that it is later than all
-// previous results of Stamp and [StampNow] by at least the resolution. The labrun tool uses it for
+// previous results of Stamp, [StampNow] and [Now] by at least the resolution. The labrun tool uses it for
 // time.Since and time.Until. A time from the real clock is returned unchanged.
 func Stamp(now time.Time, resolution time.Duration) time.Time {
 	if !virtual || !inBubble(now) {
 		return now
 	}
-	stamp := increasing(&lastStamp, now.UnixNano(), int64(resolution))
-	return now.Add(time.Duration(stamp - now.UnixNano()))
+	ignoreSync()
+	afterNow := lastNano.Load() + int64(resolution)
+	observeSync()
+	return nextStamp(now, max(now.UnixNano(), afterNow), resolution)
 }
 
-// StampNow is like [Stamp], but its result does not depend on the earlier calls of Stamp. The labrun tool
-// uses it instead of [Now] in a lab that may record a history.
+// StampNow is like [Stamp], but also counts as a call of [Now]. The labrun tool uses it for time.Now.
 func StampNow(now time.Time, resolution time.Duration) time.Time {
 	if !virtual || !inBubble(now) {
 		return now
 	}
-	step := int64(stampGap + resolution)
-	slot := increasing(&lastSlot, now.UnixNano()+step, step)
-	return Stamp(now.Add(time.Duration(slot-now.UnixNano())), resolution)
+	return nextStamp(now, Now(now).UnixNano(), resolution)
+}
+
+// nextStamp moves now forward to the next stamp, which is at least earliest, in Unix nanoseconds.
+func nextStamp(now time.Time, earliest int64, resolution time.Duration) time.Time {
+	stamp := increasing(&lastStamp, earliest, int64(resolution))
+	return now.Add(time.Duration(stamp - now.UnixNano()))
 }

@@ -23,15 +23,15 @@ func startBlock(f *rewrite.Files, name string, brace int, statement string) {
 }
 
 // adaptToClock routes the loops, clock readings and timers of the packages under test
-// through package clock, and adds scheduling points. If isStamped, the readings are already edited.
-func adaptToClock(plan *rewrite.Plan, isStamped bool) {
+// through package clock, and adds scheduling points. It leaves out the readings that are stamped.
+func adaptToClock(plan *rewrite.Plan, stamped stamps) {
 	for _, f := range plan.TestedAndBelow() {
 		p := parse(f)
 		for _, name := range p.Names() {
 			if slices.Contains(f.Added, name) {
 				continue
 			}
-			p.adaptFile(name, isStamped)
+			p.adaptFile(name, stamped)
 			if plan.Tree.Year >= 2018 { // earlier labs have no limit of two minutes, so no stall is hopeless
 				p.markCalls(name, f == plan.Tested)
 			}
@@ -40,7 +40,7 @@ func adaptToClock(plan *rewrite.Plan, isStamped bool) {
 	}
 }
 
-func (p *parsed) adaptFile(name string, isStamped bool) {
+func (p *parsed) adaptFile(name string, stamped stamps) {
 	micro := map[ast.Expr]bool{} // receivers of UnixMicro
 	printEnd := token.NoPos      // end of the print call or printer function that is being visited
 	ast.Inspect(p.Syntax[name], func(n ast.Node) bool {
@@ -60,7 +60,7 @@ func (p *parsed) adaptFile(name string, isStamped bool) {
 			if rewrite.IsPrint(n) {
 				printEnd = max(printEnd, n.End())
 			}
-			keepsReading := isStamped || n.Pos() < printEnd
+			keepsReading := n.Pos() < printEnd || stamped[p.placeOf(name, n)]
 			if !keepsReading || p.TimeFunction(n) != "Now" {
 				p.adaptCall(name, n, micro[n])
 			}

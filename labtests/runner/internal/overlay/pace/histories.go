@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"go/ast"
 	"go/token"
+	"go/types"
 	"time"
 
 	"pontoon.dev/labrun/internal/overlay/rewrite"
@@ -11,7 +12,7 @@ import (
 )
 
 // The linearizability checker takes two operations for concurrent if one begins at the very time at
-// which the other returns, and the virtual clock stands still between the two. So a lab that may record
+// which the other returns, and the virtual clock stands still between the two. So the code that may record
 // a history reads the clock through clock.Stamp and clock.StampNow, whose results are distinct and in order.
 
 // stampForms replaces each function of package time that reads the clock. The first argument is the
@@ -23,72 +24,81 @@ var stampForms = map[string]string{
 	"Until": "func(" + timeName + " %[1]s.Time) %[1]s.Duration { return " + timeName + ".Sub(%[2]s) }",
 }
 
-// stampHistories edits the readings of the clock, and reports whether the lab may record a history.
-// If so, it has edited every time.Now that needs it.
-func stampHistories(plan *rewrite.Plan) bool {
+// place is a position in a lab tree.
+type place struct {
+	dir, file string
+	offset    int
+}
+
+func (p *parsed) placeOf(name string, n ast.Node) place { return place{p.Dir, name, p.Offset(n.Pos())} }
+
+// stamps has the places of the readings that stampHistories has edited.
+type stamps map[place]bool
+
+// stampHistories edits the readings of the clock in all code that may take the times of a history. It
+// leaves the rest of the student's code alone, where a line of logging would shift the later readings.
+func stampHistories(plan *rewrite.Plan) stamps {
+	stamped := stamps{}
 	recorders, others := findRecorders(plan)
-	if len(recorders) == 0 {
-		return false
-	}
 	for _, file := range recorders {
-		file.stamp(plan, func(ast.Decl) bool { return true })
+		for _, decl := range file.syntax().Decls {
+			file.stamp(plan, decl, stamped)
+		}
 	}
 	called := calledNames(recorders)
 	for _, file := range others {
-		file.stamp(plan, func(decl ast.Decl) bool {
-			fn, ok := decl.(*ast.FuncDecl)
-			return ok && called[fn.Name.Name] && file.returnsTime(fn)
-		})
-	}
-	return true
-}
-
-// stamp edits the readings in a file. mayRecord reports whether a declaration may take the times of a history.
-func (f sourceFile) stamp(plan *rewrite.Plan, mayRecord func(ast.Decl) bool) {
-	for _, decl := range f.syntax().Decls {
-		for _, r := range f.readings(decl) {
-			stamper := r.stamper(mayRecord(decl))
-			if stamper == "" {
-				continue
+		for _, decl := range file.syntax().Decls {
+			if fn, ok := decl.(*ast.FuncDecl); ok && called[fn.Name.Name] && file.returnsTime(fn) {
+				file.stamp(plan, decl, stamped)
 			}
-			timePackage := f.Source(r.function.X)
-			now := fmt.Sprintf("%s.%s(%s.Now(), %d)", clockName, stamper, timePackage, r.resolution)
-			text := fmt.Sprintf(stampForms[r.function.Sel.Name], timePackage, now)
-			f.Replace(f.name, f.Offset(r.function.Pos()), f.Offset(r.function.End()), text)
-			f.Import(f.name, f.Offset(f.syntax().Name.End()), clockName, virtual.ClockPackage)
-			plan.Include(f.Files)
 		}
-		f.keepTestsForInstants(decl)
 	}
+	return stamped
 }
 
-// reading is a mention of time.Now, time.Since or time.Until, outside the arguments of a print.
+// stamp edits the readings in a declaration, and adds their places to stamped.
+func (f sourceFile) stamp(plan *rewrite.Plan, decl ast.Decl, stamped stamps) {
+	if isLogger(decl) {
+		return
+	}
+	for _, r := range f.readings(decl) {
+		stamper := "Stamp"
+		if r.function.Sel.Name == "Now" {
+			stamper = "StampNow"
+		}
+		timePackage := f.Source(r.function.X)
+		now := fmt.Sprintf("%s.%s(%s.Now(), %d)", clockName, stamper, timePackage, r.resolution)
+		text := fmt.Sprintf(stampForms[r.function.Sel.Name], timePackage, now)
+		f.Replace(f.name, f.Offset(r.function.Pos()), f.Offset(r.function.End()), text)
+		f.Import(f.name, f.Offset(f.syntax().Name.End()), clockName, virtual.ClockPackage)
+		plan.Include(f.Files)
+		stamped[f.placeOf(f.name, r.function)] = true
+	}
+	f.keepTestsForInstants(decl)
+}
+
+// isLogger reports whether a declaration is logging code. A test's helper such as
+// do(operation string, arguments ...string) only looks like that, because a format takes any values.
+func isLogger(decl ast.Decl) bool {
+	fn, ok := decl.(*ast.FuncDecl)
+	if !ok || !rewrite.IsPrinter(fn) {
+		return false
+	}
+	params := fn.Type.Params.List
+	return len(params) == 0 || types.ExprString(params[len(params)-1].Type) != "...string"
+}
+
+// reading is a mention of time.Now, time.Since or time.Until.
 type reading struct {
 	function   *ast.SelectorExpr
 	resolution time.Duration // the unit to which the code truncates the result
-	inPrinter  bool          // it is in a function that looks like logging code
-	isConsumed bool          // the code only compares the result, or waits for that long
 }
 
-// stamper returns the function of package clock for the reading, or "" if it stays as it is.
-func (r reading) stamper(mayRecord bool) string {
-	switch {
-	case r.function.Sel.Name == "Now" && !r.inPrinter:
-		return "StampNow" // seeds and IDs must differ too
-	case !mayRecord || r.isConsumed:
-		return "" // logging would shift the result, and so change the run
-	default:
-		return "Stamp"
-	}
-}
-
-// readings returns the readings of the clock in a declaration.
+// readings returns the readings in a declaration that may end up in a history. That excludes the ones
+// that the code prints, and the ones that it only compares or waits for.
 func (p *parsed) readings(decl ast.Decl) []reading {
 	var found []reading
-	fn, isFunction := decl.(*ast.FuncDecl)
-	inPrinter := isFunction && rewrite.IsPrinter(fn)
 	compared := map[ast.Expr]bool{}
-	waitEnd := token.NoPos         // of the sleep or timer that is being visited
 	microsecondsEnd := token.NoPos // of the conversion to microseconds that is being visited
 	ast.Inspect(decl, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -98,19 +108,16 @@ func (p *parsed) readings(decl ast.Decl) []reading {
 				compared[calledFunction(n.Y)] = true
 			}
 		case *ast.CallExpr:
-			if durationWrappers[p.TimeFunction(n)] != "" {
-				waitEnd = max(waitEnd, n.End())
-			}
-			return !rewrite.IsPrint(n)
+			isWait := durationWrappers[p.TimeFunction(n)] != ""
+			return !isWait && !rewrite.IsPrint(n)
 		case *ast.SelectorExpr:
 			if n.Sel.Name == "Microseconds" || n.Sel.Name == "UnixMicro" {
 				microsecondsEnd = max(microsecondsEnd, n.End())
 			}
-			if stampForms[p.TimeName(n)] == "" {
+			if stampForms[p.TimeName(n)] == "" || compared[n] {
 				break
 			}
-			r := reading{function: n, resolution: time.Nanosecond, inPrinter: inPrinter}
-			r.isConsumed = compared[n] || n.Pos() < waitEnd
+			r := reading{function: n, resolution: time.Nanosecond}
 			if n.Pos() < microsecondsEnd {
 				r.resolution = time.Microsecond
 			}
@@ -132,7 +139,7 @@ func calledFunction(e ast.Expr) ast.Expr {
 }
 
 // keepTestsForInstants changes time.Since(begun) == 0 into time.Since(begun) <= 0. With this test, the
-// bundled labs notice that an operation took no time. As a stamp, begun is slightly ahead of the clock.
+// bundled labs notice that an operation took no time. As a stamp, begun can be ahead of the clock.
 func (f sourceFile) keepTestsForInstants(decl ast.Decl) {
 	ast.Inspect(decl, func(n ast.Node) bool {
 		test, ok := n.(*ast.BinaryExpr)

@@ -18,8 +18,8 @@ import (
 
 // Apply makes the edits. The package to test must also get the entry point of package virtual.
 func Apply(plan *rewrite.Plan) error {
-	isStamped := stampHistories(plan)
-	adaptToClock(plan, isStamped)
+	stamped := stampHistories(plan)
+	adaptToClock(plan, stamped)
 	markTimeLimits(plan)
 	if !plan.Tree.OfRaft() {
 		paceChecker(plan)
