@@ -50,6 +50,19 @@ fn a_shortened_segment_is_reported_with_its_lengths() {
     }
 }
 
+/// A deleted segment can still be read, so the host must learn that this log cannot.
+#[test]
+fn a_shortened_segment_is_reported_although_a_file_is_missing() {
+    for missing in ["log-1", "log-2", "manifest"] {
+        let root = tempfile::tempdir().unwrap();
+        let store = filled(root.path(), 3);
+        set_length(&root.path().join("log-2"), 0);
+        fs::remove_file(root.path().join(missing)).unwrap();
+        let error = store.check_files().unwrap_err().to_string();
+        assert!(error.contains("it was truncated"), "without {missing}: {error}");
+    }
+}
+
 #[test]
 fn a_shortened_segment_prevents_a_new_one_and_the_store_stays_usable() {
     let root = tempfile::tempdir().unwrap();
