@@ -10,11 +10,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/trace"
 )
 
 // truncateFiles shortens the files in dir that match a pattern.
@@ -119,35 +121,88 @@ func TestServerWhoseLogIsEmptiedDuringItsReplayGivesABackup(t *testing.T) {
 	})
 }
 
-// The first server has the only copy of most writes in its memory, so it must not refer to the new leader.
-func TestServerWithoutItsLogGivesABackupIfTheLeaderHasAppliedLess(t *testing.T) {
+// runWithReplayingLeader truncates the log of the first server, which has applied all entries. The others are
+// replaying theirs, and one of them leads.
+func runWithReplayingLeader(t *testing.T, test func(c *bulk, first uint64, others []uint64)) {
 	keepLog := func(config *raft.Config) { config.SnapshotBytes = 1 << 30 }
 	runBulk(t, bulkOptions{isOnDisk: true, configure: keepLog}, func(c *bulk) {
 		first, second, third := c.roles()
+		others := []uint64{second, third}
 		c.write(first, 40, 512<<10)
-		for _, id := range []uint64{second, third} {
+		for _, id := range others {
 			c.catchesUp(id, first)
 			c.Crash(id)
 			c.fsms[id].applyTime.Store(int64(time.Second))
 			c.Start(id)
 		}
-		written := c.Nodes[first].State().AppliedIndex
 		c.truncateFiles(c.logDirs[first], "log-*", 0)
-		c.Until("another leader", func() bool {
-			leader := c.Nodes[first].State().Leader
-			return leader == second || leader == third
-		})
+		c.Until("another leader", func() bool { return slices.Contains(others, c.Nodes[first].State().Leader) })
 		time.Sleep(time.Second) // it commits an entry, which the first server rejects
-		c.truncateFiles(c.logDirs[second], "log-*", 0)
-		c.truncateFiles(c.logDirs[third], "log-*", 0)
-		time.Sleep(time.Minute)
+		test(c, first, others)
+	})
+}
 
-		if applied := max(c.Nodes[second].State().AppliedIndex, c.Nodes[third].State().AppliedIndex); applied >= written {
-			c.Fatalf("another server has applied %d of %d entries", applied, written)
+// tryBackup discards a backup of a server.
+func (c *bulk) tryBackup(id uint64) (raft.BackupInfo, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	return c.Nodes[id].Backup(ctx, io.Discard)
+}
+
+// The first server has the only copy of most writes in its memory, so it must not refer to the new leader.
+func TestServerWithoutItsLogGivesABackupIfTheLeaderCannotCatchUp(t *testing.T) {
+	for name, isDeleted := range map[string]bool{"truncated": false, "truncated and deleted": true} {
+		t.Run(name, func(t *testing.T) {
+			runWithReplayingLeader(t, func(c *bulk, first uint64, others []uint64) {
+				written := c.Nodes[first].State().AppliedIndex
+				for _, id := range others {
+					c.truncateFiles(c.logDirs[id], "log-*", 0)
+					if isDeleted {
+						c.must(os.RemoveAll(c.logDirs[id]))
+					}
+				}
+				time.Sleep(time.Minute)
+				for _, id := range others {
+					if applied := c.Nodes[id].State().AppliedIndex; applied >= written {
+						c.Fatalf("server %d has applied %d of %d entries", id, applied, written)
+					}
+				}
+				if info, err := c.tryBackup(first); err != nil || info.Index < written {
+					c.Errorf("Backup returns %+v, %v, want index %d", info, err, written)
+				}
+			})
+		})
+	}
+}
+
+func TestServerWithoutItsLogRefersToALeaderThatCanCatchUp(t *testing.T) {
+	runWithReplayingLeader(t, func(c *bulk, first uint64, _ []uint64) {
+		_, err := c.tryBackup(first)
+		if !errors.Is(err, raft.ErrStorage) || !strings.Contains(err.Error(), "back up the leader") {
+			c.Errorf("Backup returns %v, want a referral to the leader", err)
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-		defer cancel()
-		if info, err := c.Nodes[first].Backup(ctx, io.Discard); err != nil || info.Index < written {
+		own := c.Nodes[first].State()
+		if applied := c.Nodes[own.Leader].State().AppliedIndex; applied >= own.AppliedIndex {
+			c.Errorf("the leader has already applied %d of %d entries", applied, own.AppliedIndex)
+		}
+	})
+}
+
+// After a referral, the operator skips this server, although it may have the only copy.
+func TestServerWithoutItsLogDoesNotReferToALeaderThatHasNotReplied(t *testing.T) {
+	runWithReplayingLeader(t, func(c *bulk, first uint64, others []uint64) {
+		for _, id := range others {
+			c.truncateFiles(c.logDirs[id], "log-*", 0)
+		}
+		time.Sleep(time.Minute)
+		began := time.Now()
+		c.Network.Filter(func(from, _ uint64, request []byte) bool {
+			message, _, _ := raft.Describe(request)
+			isHello := from == first && message.Type == trace.PreVote
+			return !isHello || time.Since(began) > 20*time.Second
+		})
+		written := c.Nodes[first].State().AppliedIndex
+		if info, err := c.tryBackup(first); err != nil || info.Index < written {
 			c.Errorf("Backup returns %+v, %v, want index %d", info, err, written)
 		}
 	})
