@@ -60,6 +60,10 @@ func isTickEarly() bool {
 type span struct{ begun time.Time }
 
 func beginSpan() span { return span{time.Now()} }
+
+type microSpan struct{ begun int64 }
+
+func beginMicroSpan() microSpan { return microSpan{time.Now().UnixMicro()} }
 `
 
 const orderSource = `package journal
@@ -110,16 +114,30 @@ func TestOrderInTests(t *testing.T) {
 }
 
 func TestOrderWithAServicesNow(t *testing.T) {
-	record := func(work func()) (int64, int64) {
-		s := beginSpan()
-		work()
-		return s.begun.UnixNano(), time.Now().UnixNano()
-	}
-	journal.CheckOrder(t, map[string]func(func()) (int64, int64){"Span": record})
+	journal.CheckOrder(t, map[string]func(func()) (int64, int64){
+		"Span": func(work func()) (int64, int64) {
+			s := beginSpan()
+			work()
+			return s.begun.UnixNano(), time.Now().UnixNano()
+		},
+		"SpanAndLogging": func(work func()) (int64, int64) {
+			s := beginSpan()
+			work()
+			journal.Recorders["Since"](func() {})
+			return s.begun.UnixNano(), time.Now().UnixNano()
+		},
+		"MicroSpan": func(work func()) (int64, int64) {
+			s := beginMicroSpan()
+			work()
+			return s.begun, time.Now().UnixMicro()
+		},
+	})
 }
 
 func TestOrderKeepsAServicesTimersPunctual(t *testing.T) {
-	journal.Recorders["Since"](func() {})
+	for _, record := range journal.Recorders {
+		record(func() {})
+	}
 	if isTickEarly() {
 		t.Error("a ticker fired before its time")
 	}

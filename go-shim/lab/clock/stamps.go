@@ -11,34 +11,37 @@ import (
 // client that misses its own write. So the code that may record a history gets stamps, which form one
 // increasing sequence.
 //
-// A harness also logs with time.Since, and that must not change the seeds, IDs and deadlines of a Raft or a
-// service. So a stamp follows the results of Now, but has no effect on them.
+// A harness also reads the clock for its logs, and that must not change the seeds, IDs and deadlines of a Raft or a
+// service. So a stamp follows the results of Now and NowMicro, but only StampNow has an effect on them.
 
 var lastStamp atomic.Int64
 
 // Stamp takes a result of time.Now, and moves it forward if necessary, so that it is later than all
-// previous results of Stamp, [StampNow] and [Now] by at least the resolution. The labrun tool uses it for
-// time.Since and time.Until. A time from the real clock is returned unchanged.
+// previous results of Stamp, [StampNow], [Now] and [NowMicro] by at least the resolution. The labrun tool
+// uses it for time.Since and time.Until, and for time.Now outside the packages under test. A time from the
+// real clock is returned unchanged.
 func Stamp(now time.Time, resolution time.Duration) time.Time {
 	if !virtual || !inBubble(now) {
 		return now
 	}
 	ignoreSync()
-	afterNow := lastNano.Load() + int64(resolution)
+	lastNow := max(lastNano.Load(), lastMicro.Load()*int64(time.Microsecond))
 	observeSync()
-	return nextStamp(now, max(now.UnixNano(), afterNow), resolution)
+	earliest := max(now.UnixNano(), lastNow+int64(resolution))
+	stamp := increasing(&lastStamp, earliest, int64(resolution))
+	return now.Add(time.Duration(stamp - now.UnixNano()))
 }
 
-// StampNow is like [Stamp], but also counts as a call of [Now]. The labrun tool uses it for time.Now.
+// StampNow is like [Stamp], but the next result of [Now] is later than its result. With a resolution of a
+// microsecond, so is the next result of [NowMicro]. The labrun tool uses it for time.Now in the packages under test.
 func StampNow(now time.Time, resolution time.Duration) time.Time {
 	if !virtual || !inBubble(now) {
 		return now
 	}
-	return nextStamp(now, Now(now).UnixNano(), resolution)
-}
-
-// nextStamp moves now forward to the next stamp, which is at least earliest, in Unix nanoseconds.
-func nextStamp(now time.Time, earliest int64, resolution time.Duration) time.Time {
-	stamp := increasing(&lastStamp, earliest, int64(resolution))
-	return now.Add(time.Duration(stamp - now.UnixNano()))
+	stamp := Stamp(now, resolution)
+	raise(&lastNano, stamp.UnixNano())
+	if resolution == time.Microsecond {
+		raise(&lastMicro, stamp.UnixMicro())
+	}
+	return stamp
 }

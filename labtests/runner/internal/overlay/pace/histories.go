@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"slices"
 	"time"
 
 	"pontoon.dev/labrun/internal/overlay/rewrite"
@@ -61,9 +62,10 @@ func (f sourceFile) stamp(plan *rewrite.Plan, decl ast.Decl, stamped stamps) {
 	if isLogger(decl) {
 		return
 	}
+	isUnderTest := slices.Contains(plan.TestedAndBelow(), f.Files)
 	for _, r := range f.readings(decl) {
 		stamper := "Stamp"
-		if r.function.Sel.Name == "Now" {
+		if isUnderTest && r.function.Sel.Name == "Now" {
 			stamper = "StampNow"
 		}
 		timePackage := f.Source(r.function.X)
