@@ -195,12 +195,15 @@ func TestServerWithoutItsLogDoesNotReferToALeaderThatHasNotReplied(t *testing.T)
 			c.truncateFiles(c.logDirs[id], "log-*", 0)
 		}
 		time.Sleep(time.Minute)
-		began := time.Now()
 		c.Network.Filter(func(from, _ uint64, request []byte) bool {
 			message, _, _ := raft.Describe(request)
 			isHello := from == first && message.Type == trace.PreVote
-			return !isHello || time.Since(began) > 20*time.Second
+			return !isHello
 		})
+		if _, err := c.tryBackup(first); !errors.Is(err, raft.ErrStorage) || !strings.Contains(err.Error(), "try again") {
+			c.Errorf("Backup returns %v, want the advice to try again", err)
+		}
+		c.Network.Filter(nil)
 		written := c.Nodes[first].State().AppliedIndex
 		if info, err := c.tryBackup(first); err != nil || info.Index < written {
 			c.Errorf("Backup returns %+v, %v, want index %d", info, err, written)
