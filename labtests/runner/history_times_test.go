@@ -143,6 +143,17 @@ func TestOrderKeepsAServicesTimersPunctual(t *testing.T) {
 	}
 }
 
+func TestOrderKeepsTheLengthOfASleep(t *testing.T) {
+	for i := 0; i < 1000; i++ {
+		beginMicroSpan()
+	}
+	begun := time.Now()
+	time.Sleep(10 * time.Millisecond)
+	if slept := time.Now().Sub(begun); slept < 10*time.Millisecond-time.Microsecond {
+		t.Errorf("a sleep of 10 ms took %v", slept)
+	}
+}
+
 // do has the parameters of a logging function.
 func do(work func(), operation string, arguments ...string) (int64, int64) {
 	call := time.Now().UnixNano()
@@ -184,7 +195,7 @@ func TestTimesOfAHistoryAreDistinctAndOrdered(t *testing.T) {
 	})
 	for _, seed := range []string{"1", "off"} {
 		code, out, words := l.run(nil, "kvsrv", "-keep", "kvsrv", "-virtual", "-run", "TestOrder", "-v", "-seed", seed)
-		if code != 0 || strings.Count(out, "--- PASS") != 6 {
+		if code != 0 || strings.Count(out, "--- PASS") != 7 {
 			t.Errorf("seed %s: exit code %d\n%s%s", seed, code, out, words)
 		}
 	}

@@ -17,15 +17,18 @@ import (
 var lastStamp atomic.Int64
 
 // Stamp takes a result of time.Now, and moves it forward if necessary, so that it is later than all
-// previous results of Stamp, [StampNow], [Now] and [NowMicro] by at least the resolution. The labrun tool
-// uses it for time.Since and time.Until, and for time.Now outside the packages under test. A time from the
-// real clock is returned unchanged.
+// previous results of Stamp, [StampNow] and [Now] by at least the resolution. With a resolution of a
+// microsecond, that includes [NowMicro]. The labrun tool uses it for time.Since and time.Until, and for
+// time.Now outside the packages under test. A time from the real clock is returned unchanged.
 func Stamp(now time.Time, resolution time.Duration) time.Time {
 	if !virtual || !inBubble(now) {
 		return now
 	}
 	ignoreSync()
-	lastNow := max(lastNano.Load(), lastMicro.Load()*int64(time.Microsecond))
+	lastNow := lastNano.Load()
+	if resolution == time.Microsecond { // NowMicro can be far ahead, which would distort finer readings
+		lastNow = max(lastNow, lastMicro.Load()*int64(time.Microsecond))
+	}
 	observeSync()
 	earliest := max(now.UnixNano(), lastNow+int64(resolution))
 	stamp := increasing(&lastStamp, earliest, int64(resolution))
@@ -38,8 +41,8 @@ func StampNow(now time.Time, resolution time.Duration) time.Time {
 	if !virtual || !inBubble(now) {
 		return now
 	}
-	stamp := Stamp(now, resolution)
-	raise(&lastNano, stamp.UnixNano())
+	stamp := Now(Stamp(now, resolution)) // Now moves it further only after a concurrent call
+	raise(&lastStamp, stamp.UnixNano())
 	if resolution == time.Microsecond {
 		raise(&lastMicro, stamp.UnixMicro())
 	}
