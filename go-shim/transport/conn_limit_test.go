@@ -154,6 +154,7 @@ func TestIdlePeersOfAFullServerWaitForRoom(t *testing.T) {
 			t.Errorf("idle peers have made %d connections", dials)
 		}
 		for _, group := range groups {
+			synctest.Wait() // the previous request may have displaced this peer's connection, and the peer must notice that
 			if err := (<-sendTo2(group, []byte("x"))).err; err != nil {
 				t.Error(err)
 			}
