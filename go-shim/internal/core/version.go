@@ -9,7 +9,7 @@ import (
 )
 
 // moduleVersion is the version of this source tree. It equals the version in Cargo.toml.
-const moduleVersion = "0.1.15"
+const moduleVersion = "0.2.0"
 
 var isVersionChecked atomic.Bool
 
