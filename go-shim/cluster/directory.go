@@ -52,13 +52,30 @@ func (c *Config) inspect() (hook.StorageInfo, error) {
 		err = fmt.Errorf("%w: %s has data but no address, so its server was removed or had not finished joining: "+
 			"keep it until the cluster serves, and start with an empty directory", ErrWrongAddress, c.Dir)
 	case !c.matches(raftAddress(info.Address)):
-		err = fmt.Errorf("%w: %s belongs to %s, and this server is at %s: start it at its own address, or add this server with an empty directory. "+
-			"To make a separate cluster from a copy, recover it first", ErrWrongAddress, c.Dir, raftAddress(info.Address), c.Address)
+		stored := raftAddress(info.Address)
+		err = fmt.Errorf("%w: %s belongs to %s, and this server is at %s: %s", ErrWrongAddress, c.Dir, stored, c.Address, adviseOnAddress(stored, info.IsOnlyVoter))
 	}
 	if err == nil {
 		err = c.checkLearner(info)
 	}
 	return info, err
+}
+
+// adviseOnAddress returns the steps for a directory whose stored address is not the configured one.
+func adviseOnAddress(stored string, isOnlyVoter bool) string {
+	const recoverOne = "stop all servers, recover only the directory with the latest entry, and start the others with empty directories"
+	isUsable := checkAddress(stored) == nil // an earlier release could store a wildcard
+	switch {
+	case !isUsable && isOnlyVoter:
+		return "no server can have the stored address, so recover the directory first"
+	case !isUsable:
+		return "no server can have the stored address, so " + recoverOne
+	case isOnlyVoter:
+		return "start it at its own address. To move it, or to make a separate cluster from a copy, recover it first"
+	default:
+		return "start it at its own address, or add this server with an empty directory. To move the whole cluster, " + recoverOne +
+			". To make a separate cluster from a copy, recover it first"
+	}
 }
 
 // claim makes the directory that inspect has described belong to this server.

@@ -64,6 +64,7 @@ func TestFileFSMOfRelease014AllowsRecoveryWithoutTheSnapshot(t *testing.T) {
 		s.must(cluster.Recover(s.dir("x"), address("x")))
 		s.start("x")
 		s.settle("x")
+		s.write("x")
 	})
 }
 

@@ -91,12 +91,7 @@ func (c *cluster) buildDiskFaults() {
 
 // newClusterOf starts a cluster of a build of pontoon-kv.
 func newClusterOf(t *testing.T, size int, program string) *cluster {
-	c := &cluster{T: t, folder: t.TempDir()}
-	var err error
-	if c.authority, err = transport.NewAuthority("test"); err != nil {
-		t.Fatal(err)
-	}
-	c.buildDiskFaults()
+	c := newIdleCluster(t)
 	for range size {
 		c.add(program)
 	}
@@ -107,18 +102,39 @@ func newClusterOf(t *testing.T, size int, program string) *cluster {
 		p.flags = []string{"-found", c.found}
 		c.start(p)
 	}
+	return c
+}
+
+// newIdleCluster returns a cluster without servers.
+func newIdleCluster(t *testing.T) *cluster {
+	c := &cluster{T: t, folder: t.TempDir()}
+	var err error
+	if c.authority, err = transport.NewAuthority("test"); err != nil {
+		t.Fatal(err)
+	}
+	c.buildDiskFaults()
 	t.Cleanup(func() {
+		started := slices.DeleteFunc(slices.Clone(c.all), func(p *process) bool { return p.command == nil })
 		if t.Failed() {
-			for _, p := range c.all {
+			for _, p := range started {
 				c.describe(p)
 			}
 		}
+		killAll(started)
 		for _, p := range c.all {
-			p.kill()
 			p.proxy.listener.Close()
 		}
 	})
 	return c
+}
+
+// peerFlags returns the flags with which p is one of these peers.
+func (c *cluster) peerFlags(p *process, peers []*process) []string {
+	var list []string
+	for _, peer := range peers {
+		list = append(list, peer.proxy.address)
+	}
+	return []string{"-peers", strings.Join(list, ","), "-address", p.address()}
 }
 
 // add makes another server, which does not run yet.

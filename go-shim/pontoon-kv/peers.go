@@ -33,10 +33,9 @@ func (o *options) checkPeers() error {
 	return nil
 }
 
-// openWithPeers starts a server that has -peers.
-func (o *options) openWithPeers(a access) (*server, error) {
-	db := newDatabase()
-	member, err := raftcluster.Open(raftcluster.Config{
+// clusterConfig returns the configuration that the flags describe.
+func (o *options) clusterConfig() raftcluster.Config {
+	return raftcluster.Config{
 		Dir: string(o.data), Address: address.Servers(o.address), Listen: o.listen, Peers: o.peers,
 		ClientAddress: address.Clients(o.address), TLSDir: o.tls, InsecurePlainText: o.insecure, Learner: o.learner,
 		Configure: func(config *raft.Config, network *transport.Options) {
@@ -44,7 +43,13 @@ func (o *options) openWithPeers(a access) (*server, error) {
 			o.tune(config)
 			config.ForwardProposals = false // only the leader may put a time into an entry
 		},
-	}, db)
+	}
+}
+
+// openWithPeers starts a server that has -peers.
+func (o *options) openWithPeers(a access) (*server, error) {
+	db := newDatabase()
+	member, err := raftcluster.Open(o.clusterConfig(), db)
 	if err != nil {
 		return nil, err
 	}

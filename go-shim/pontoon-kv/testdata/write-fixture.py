@@ -1,10 +1,29 @@
 #!/usr/bin/env python3
-"""usage: write-fixture.py PONTOON-KV OUT.tar.gz [cluster]
+"""usage: write-fixture.py PONTOON-KV OUT.tar.gz [KIND]
 
-Writes the data directory that fixture_test.go expects, with the given build of pontoon-kv. With
-"cluster" it writes the directories of two servers, their INFO and a backup, which f46fc80 cannot."""
-import glob, pathlib, socket, subprocess, sys, tarfile, tempfile, time
+Writes the data directories that fixture_test.go expects, with the given build of pontoon-kv, whose
+servers are then killed. KIND is one of:
 
+  peers     three servers with -peers (the default)
+
+The other kinds need a build that has -id, -found and -join, which means 0.1.15 or earlier:
+
+  single    one server, at the top of the archive
+  pair      two servers, their INFO and a backup; needs 0.1.1 or later
+  three     three servers, with only the commands of 0.1.0
+  joined    one server and two that have joined it, of which the last is demoted
+  wildcard  three servers whose stored addresses have the host 0.0.0.0
+  moving    three servers, of which only the first has started at the cluster's new addresses"""
+import glob
+import pathlib
+import socket
+import subprocess
+import sys
+import tarfile
+import tempfile
+import time
+
+SIZES = {"peers": 3, "single": 1, "pair": 2, "three": 3, "joined": 3, "wildcard": 3, "moving": 3}
 IN_SNAPSHOT = [
     [b"SET", b"plain", b"value"], [b"SET", b"empty", b""], [b"SET", b"binary\xff\x00", b"\xfe\r\n\x00"],
     [b"SET", b"deleted", b"x"], [b"SET", b"expiring", b"soon", b"EX", b"1000000"],
@@ -19,15 +38,35 @@ IN_LOG = [
 VERSION_2 = [[b"RENAME", b"plain", b"moved"], [b"MSETNX", b"a", b"1", b"b", b"2"], [b"RENAMENX", b"moved", b"plain"], [b"UNLINK", b"a", b"b"]]
 
 
-def free_port():
+def free_port() -> int:
     with socket.create_server(("127.0.0.1", 0)) as s:
         return s.getsockname()[1]
 
 
-def send(ports, args):
-    for port in ports * 100:  # until a server leads
+class Server:
+    def __init__(self, program: str, server_id: int, data: str) -> None:
+        self.program, self.id, self.data = program, server_id, data
+        self.process: subprocess.Popen | None = None
+        self.choose_ports()
+
+    def choose_ports(self) -> None:
+        self.port = free_port()
+        self.listen, self.clients = f"127.0.0.1:{free_port()}", f"127.0.0.1:{self.port}"
+
+    def start(self, *flags: str) -> None:
+        self.process = subprocess.Popen([self.program, "-data", self.data, "-insecure", "-listen", self.listen,
+                                         "-clients", self.clients, "-snapshot-bytes", "2000", *flags])
+
+    def kill(self) -> None:
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+
+def send(servers: list[Server], args: list[bytes]) -> None:
+    for server in servers * 100:  # until a server leads
         try:
-            with socket.create_connection(("127.0.0.1", port)) as s:
+            with socket.create_connection(("127.0.0.1", server.port)) as s:
                 s.sendall(b"*%d\r\n" % len(args) + b"".join(b"$%d\r\n%s\r\n" % (len(a), a) for a in args))
                 if s.recv(100)[:1] in (b"+", b":"):
                     return
@@ -37,28 +76,67 @@ def send(ports, args):
     sys.exit(f"{args} failed")
 
 
-program, is_cluster = sys.argv[1], sys.argv[3:] == ["cluster"]
-with tempfile.TemporaryDirectory() as root:
-    ports = {i: free_port() for i in ((1, 2) if is_cluster else (1,))}
-    data = {i: f"{root}/{i}" if is_cluster else root for i in ports}
-    listen, clients = {i: f"127.0.0.1:{free_port()}" for i in ports}, {i: f"127.0.0.1:{ports[i]}" for i in ports}
-    members = " ".join(f"{i}={listen[i]},{clients[i]}" for i in ports)
-    servers = [subprocess.Popen([program, "-id", str(i), "-data", data[i], "-insecure", "-listen", listen[i], "-clients", clients[i],
-                                 "-found", members, "-snapshot-bytes", "2000"]) for i in ports]
-    try:
-        for command in IN_SNAPSHOT:
-            send(list(ports.values()), command)
-        time.sleep(1)
-        assert all(glob.glob(f"{data[i]}/snapshots/*.snapshot") for i in ports), "no snapshot was taken"
-        for command in IN_LOG + VERSION_2 * is_cluster:
-            send(list(ports.values()), command)
-        if is_cluster:  # the backup compacts the log of server 2 only
-            subprocess.run([program, "backup", clients[2], f"{root}/backup"], check=True)
-            for i in ports:
-                pathlib.Path(f"{root}/{i}.info").write_bytes(subprocess.check_output([program, "send", clients[i], "INFO", "replication"]))
-    finally:
-        for server in servers:
-            server.kill()
-            server.wait()
-    with tarfile.open(sys.argv[2], "x:gz") as archive:
-        archive.add(root, ".")
+def member_list(servers: list[Server]) -> str:
+    return " ".join(f"{s.id}={s.listen},{s.clients}" for s in servers)
+
+
+def create_cluster(kind: str, servers: list[Server]) -> None:
+    for s in servers:
+        if kind == "peers":
+            s.start("-peers", ",".join(peer.listen for peer in servers))
+        elif kind == "joined" and s.id > 1:
+            s.start("-id", str(s.id), "-join", servers[0].clients)
+        elif kind == "joined":
+            s.start("-id", str(s.id), "-found", member_list([s]))
+        elif kind == "wildcard":
+            s.start("-id", str(s.id), "-found", member_list(servers).replace("127.0.0.1", "0.0.0.0"))
+        else:
+            s.start("-id", str(s.id), "-found", member_list(servers))
+    if kind == "peers":
+        send(servers[:1], [b"RAFT", b"INIT"])
+    if kind in ("peers", "joined"):
+        time.sleep(8)  # the servers join
+    if kind == "joined":
+        send(servers, [b"RAFT", b"DEMOTE", b"3"])
+
+
+def begin_move(servers: list[Server]) -> None:
+    for s in servers:
+        s.kill()
+        s.choose_ports()
+    servers[0].start("-id", "1", "-found", member_list(servers))
+    time.sleep(1)
+    assert pathlib.Path(servers[0].data, "moved").exists(), "the move has not begun"
+
+
+def write_directories(kind: str, servers: list[Server], root: str) -> None:
+    create_cluster(kind, servers)
+    for command in IN_SNAPSHOT:
+        send(servers, command)
+    time.sleep(1)
+    assert all(glob.glob(f"{s.data}/snapshots/*.snapshot") for s in servers), "no snapshot was taken"
+    for command in IN_LOG + ([] if kind in ("single", "three") else VERSION_2):
+        send(servers, command)
+    if kind == "pair":  # the backup compacts the log of server 2 only
+        subprocess.run([servers[1].program, "backup", servers[1].clients, f"{root}/backup"], check=True)
+        for s in servers:
+            pathlib.Path(f"{s.data}.info").write_bytes(subprocess.check_output([s.program, "send", s.clients, "INFO", "replication"]))
+    if kind == "moving":
+        begin_move(servers)
+
+
+def main(program: str, output: str, kind: str = "peers") -> None:
+    with tempfile.TemporaryDirectory() as root:
+        servers = [Server(program, i, root if kind == "single" else f"{root}/{i}") for i in range(1, SIZES[kind] + 1)]
+        try:
+            write_directories(kind, servers, root)
+        finally:
+            for s in servers:
+                s.kill()
+        with tarfile.open(output, "x:gz") as archive:
+            archive.add(root, ".")
+
+
+if len(sys.argv) not in (3, 4) or not set(sys.argv[3:]) <= set(SIZES):
+    sys.exit(__doc__)
+main(*sys.argv[1:])

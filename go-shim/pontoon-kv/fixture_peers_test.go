@@ -1,0 +1,189 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	raftcluster "pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/internal/datadir"
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/transport"
+)
+
+// fixtureDirs returns copies of a fixture's data directories. testdata/write-fixture.py describes their kinds.
+func fixtureDirs(t *testing.T, name string) []string {
+	root := unpackFixture(t, name)
+	if dirs, _ := filepath.Glob(filepath.Join(root, "[1-9]")); len(dirs) > 0 {
+		return dirs
+	}
+	return []string{root}
+}
+
+// routes is a dialer that leads each stored address to a port of this test, because the stored port may be in use.
+type routes map[string]string
+
+func (r routes) DialContext(ctx context.Context, network, stored string) (net.Conn, error) {
+	if r[stored] == "" {
+		return nil, fmt.Errorf("no server runs at %s", stored)
+	}
+	return new(net.Dialer).DialContext(ctx, network, r[stored])
+}
+
+// storedMember is a server in this process that runs on a directory of a fixture.
+type storedMember struct {
+	*raftcluster.Server
+	db *database
+	id uint64 // before the start
+}
+
+// openStored starts a server on each directory, with the flags of a cluster that consists of them.
+func (c *cluster) openStored(dirs []string) (members []storedMember) {
+	var peers []string
+	dialer := routes{}
+	for _, dir := range dirs {
+		info, err := datadir.Dir(dir).Inspect()
+		c.must(err)
+		peers = append(peers, address.Servers(info.Address))
+		dialer[address.Servers(info.Address)] = free(c.T)
+		members = append(members, storedMember{db: newDatabase(), id: info.ID})
+	}
+	for i, dir := range dirs {
+		o, err := parseOptions([]string{"-data", dir, "-insecure", "-listen", peers[i], "-clients", free(c.T), "-peers", strings.Join(peers, ",")})
+		c.must(err)
+		c.must(o.check())
+		listener, err := net.Listen("tcp", dialer[peers[i]])
+		c.must(err)
+		config := o.clusterConfig()
+		applyFlags := config.Configure
+		config.Configure = func(node *raft.Config, network *transport.Options) {
+			applyFlags(node, network)
+			network.Listener, network.Dialer = listener, dialer
+		}
+		members[i].Server, err = raftcluster.Open(config, members[i].db)
+		c.must(err)
+		c.Cleanup(func() { members[i].Close() })
+	}
+	return members
+}
+
+// awaitLeader returns a server for the member that leads, once all members have stored their new client addresses.
+func (c *cluster) awaitLeader(members []storedMember) (leader *server) {
+	c.until("a leader knows all client addresses", func() bool {
+		for _, m := range members {
+			known, _ := m.Members()
+			if m.State().Role == raft.Leader && strings.Count(fmt.Sprint(known), ","+loopback()+":") == len(members) {
+				leader = newServer(m.Node, m.db, access{})
+				return true
+			}
+		}
+		return false
+	})
+	return leader
+}
+
+func TestEveryFixtureOpensWithPeersAndTakesAWrite(t *testing.T) {
+	t.Parallel()
+	// The value is the number of demoted members. The unfinished move is opened at its old addresses.
+	for name, demoted := range map[string]int{
+		"store1": 0, "store2": 0, "f46fc80-three": 0, "9c687ee": 0, "identity-extras": 0, "d70c5664": 0,
+		"315f012f-joined": 1, "315f012f-moving": 0, "315f012f-peers": 0,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := &cluster{T: t}
+			members := c.openStored(fixtureDirs(t, name))
+			leader := c.awaitLeader(members)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			for _, m := range members {
+				c.must(m.Read(ctx))
+				m.db.mu.RLock()
+				checkFixtureContent(t, fmt.Sprint("server ", m.id), m.db)
+				m.db.mu.RUnlock()
+			}
+			c.until("the cluster has an ID", leader.isUpgraded)
+			_, err := leader.execute([][][]byte{{[]byte("MSET"), []byte("new"), []byte("write")}})
+			c.must(err)
+			for _, m := range members {
+				c.must(m.Read(ctx))
+				m.db.mu.RLock()
+				v, _ := m.db.get([]byte("new"))
+				m.db.mu.RUnlock()
+				known, _ := m.Members()
+				learners := strings.Count(fmt.Sprintf("%+v", known), "Learner:true")
+				if string(v.data) != "write" || m.State().ID != m.id || len(known) != len(members) || learners != demoted {
+					t.Errorf("server %d has the ID %d, the value %q and the members %+v", m.id, m.State().ID, v.data, known)
+				}
+			}
+		})
+	}
+}
+
+// These directories cannot open at the addresses where their servers now are.
+func TestFixtureAtAnotherAddressOpensAfterTheAdvisedRecovery(t *testing.T) {
+	t.Parallel()
+	const recoverOne = "stop all servers, recover only the directory with the latest entry, and start the others with empty directories"
+	for name, advice := range map[string]string{
+		"315f012f-wildcard": "no server can have the stored address, so " + recoverOne,
+		"315f012f-moving":   "To move the whole cluster, " + recoverOne,
+		"store1":            "To move it, or to make a separate cluster from a copy, recover it first",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dirs := fixtureDirs(t, name)
+			c := newIdleCluster(t)
+			for _, dir := range dirs {
+				p := c.add(os.Args[0])
+				p.folder = dir
+				c.must(c.authority.WriteHost(c.path("tls", p.id), loopback()))
+			}
+			for _, p := range c.all {
+				p.flags = c.peerFlags(p, c.all)
+				c.start(p)
+				c.until("the directory is rejected", p.hasExited)
+				if output := c.output(p); !strings.Contains(output, advice) {
+					t.Fatalf("server %d exited with: %s", p.id, output)
+				}
+			}
+			latest := c.withLatestEntry(c.all)
+			c.must(recoverCommand([]string{latest.folder}))
+			for _, p := range c.all {
+				if p != latest {
+					p.folder = c.path("data", p.id)
+				}
+			}
+			c.startAll(c.all)
+			c.settleAll(c.all)
+			for _, p := range c.all {
+				c.expect(p, "DBSIZE", ":8")
+				c.expect(p, "GET plain", "value+appended")
+				c.expect(p, "GET counter", "42")
+			}
+			c.expect(latest, "MSET new write", "+OK")
+		})
+	}
+}
+
+// withLatestEntry compares the directories of stopped servers by the output of check, as an operator does.
+func (c *cluster) withLatestEntry(servers []*process) (latest *process) {
+	var latestIndex, latestTerm uint64
+	for _, p := range servers {
+		report, err := runCheck(p.folder)
+		c.must(err)
+		var index, term uint64
+		_, entry, _ := strings.Cut(report, "last entry ")
+		_, err = fmt.Sscanf(entry, "%d of term %d", &index, &term)
+		c.must(err)
+		if term > latestTerm || (term == latestTerm && index > latestIndex) {
+			latest, latestIndex, latestTerm = p, index, term
+		}
+	}
+	return latest
+}
