@@ -8,7 +8,7 @@ import (
 	"pontoon.dev/go-shim/transport"
 )
 
-func TestClusterChangesToPeerTLSOneServerAtATime(t *testing.T) {
+func TestClusterChangesFromTLSDirToPeerTLSOneServerAtATime(t *testing.T) {
 	run(t, "abc", func(s *site) {
 		authority, err := transport.NewAuthority("test")
 		s.must(err)
@@ -22,8 +22,7 @@ func TestClusterChangesToPeerTLSOneServerAtATime(t *testing.T) {
 			if isChanged {
 				options.PeerTLS = config
 			} else {
-				//lint:ignore SA1019 The change from this field is under test.
-				options.TLS = config
+				options.TLSDir = dir
 			}
 		})
 		s.create("abc")
