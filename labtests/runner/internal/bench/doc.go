@@ -82,16 +82,7 @@ func copyTree(tree *labtree.Tree, dir string) (*labtree.Tree, error) {
 	if err != nil {
 		return nil, err
 	}
-	if tree.Year < 2025 && tree.Persister.Import == "" {
-		// In Pontoon's own checkout the lab of 2025 may lie beside the older one. A
-		// labrun of another day would take the copy for a lab of 2025 then.
-		for _, newer := range []string{"raft1", "tester1"} {
-			if err := os.RemoveAll(filepath.Join(to.Src, newer)); err != nil {
-				return nil, err
-			}
-		}
-	}
-	if err := errors.Join(dropShim(to), muteAnnotations(to)); err != nil {
+	if err := muteAnnotations(to); err != nil {
 		return nil, err
 	}
 	if tree.OfRaft() {

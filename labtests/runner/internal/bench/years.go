@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -13,7 +12,6 @@ import (
 	"pontoon.dev/labrun/internal/mirror"
 	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
-	"pontoon.dev/labrun/internal/overlay/workspace"
 	"pontoon.dev/labrun/internal/shell"
 )
 
@@ -66,20 +64,6 @@ func textbookObstacle(tree *labtree.Tree) string {
 		return "it needs the labgob, ApplyMsg and Persister of 2018 or later"
 	}
 	return ""
-}
-
-// dropShim lets the labrun of any release build a copy of the bundled labs.
-func dropShim(copied *labtree.Tree) error {
-	file := filepath.Join(copied.ModDir, "go.mod")
-	text, _ := os.ReadFile(file) // not every year has one
-	if !bytes.Contains(text, []byte(workspace.ShimModule)) {
-		return nil
-	}
-	text, err := workspace.WithoutShim(text)
-	if err != nil {
-		return err
-	}
-	return replaceLink(file, text)
 }
 
 // replaceLink puts a file in place of a link, without writing to the user's file behind it.
