@@ -8,4 +8,6 @@ require (
 	pontoon.dev/go-shim v0.0.0
 )
 
+require golang.org/x/text v0.22.0 // indirect
+
 replace pontoon.dev/go-shim => ../

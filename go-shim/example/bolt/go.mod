@@ -8,6 +8,9 @@ require (
 	pontoon.dev/go-shim v0.0.0
 )
 
-require golang.org/x/sys v0.47.0 // indirect
+require (
+	golang.org/x/sys v0.47.0 // indirect
+	golang.org/x/text v0.22.0 // indirect
+)
 
 replace pontoon.dev/go-shim => ../../

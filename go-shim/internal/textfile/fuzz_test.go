@@ -5,6 +5,7 @@ import (
 	"encoding/pem"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -17,8 +18,12 @@ func FuzzRead(f *testing.F) {
 		if err := os.WriteFile(path, content, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if text, raw, err := Read(path); err != nil || !bytes.Equal(raw, content) || len(text) > 2*len(content) {
-			t.Errorf("got %q from %q: %v", text, raw, err)
+		text, raw, err := Read(path)
+		if !bytes.Equal(raw, content) || len(text) > 2*len(content) || strings.Contains(text, "\x00") {
+			t.Errorf("got %q from %q", text, raw)
+		}
+		if err != nil && !bytes.Contains(content, []byte{0}) {
+			t.Errorf("%q has no NUL byte: %v", content, err)
 		}
 		clean, err := ReadPEM(path)
 		if block, _ := pem.Decode(clean); (block != nil) != (err == nil) {

@@ -5,22 +5,21 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/binary"
 	"encoding/pem"
 	"fmt"
 	"io"
 	"os"
 	"strings"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // bytesMax is far more than a system's bundle of authorities.
 const bytesMax = 16 << 20
 
-const byteOrderMark = "\ufeff"
-
-// Read returns the text of a file in UTF-8, without byte order marks, and the bytes that it was
-// decoded from. UTF-16 is converted. Other bytes stay as they are.
+// Read returns the text of a file in UTF-8, and the bytes that it was decoded from. A byte order mark
+// selects the encoding, and is removed. Without one, the bytes stay as they are. NUL bytes in the text are an error.
 func Read(path string) (text string, raw []byte, err error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -32,32 +31,32 @@ func Read(path string) (text string, raw []byte, err error) {
 	} else if len(raw) > bytesMax {
 		return "", nil, fmt.Errorf("%s exceeds the limit of %d MiB", path, bytesMax>>20)
 	}
-	// Files that were concatenated have a mark each. Old Windows tools end a file with Ctrl-Z.
-	return strings.TrimSuffix(strings.ReplaceAll(decode(raw), byteOrderMark, ""), "\x1a"), raw, nil
-}
-
-// decode converts UTF-16 that has a byte order mark, or that has only characters of Latin-1.
-func decode(raw []byte) string {
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		units, isLatin := make([]uint16, len(raw)/2), true
-		for i := range units {
-			units[i] = order.Uint16(raw[2*i:])
-			isLatin = isLatin && units[i] < 0x100
-		}
-		if len(units) > 0 && len(raw)%2 == 0 && (units[0] == 0xfeff || isLatin) {
-			return string(utf16.Decode(units))
-		}
+	decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), raw)
+	if err != nil {
+		return "", nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return string(raw)
+	// A crash can leave zeros at the end of a file, and Windows' copy command appends Ctrl-Z.
+	text = strings.TrimRight(string(decoded), "\x00\x1a")
+	if strings.Contains(text, "\x00") {
+		return "", raw, fmt.Errorf("%s has NUL bytes, so it is binary, or UTF-16 without a byte order mark: save it as UTF-8 text", path)
+	}
+	return text, raw, nil
 }
 
 // ReadPEM returns a PEM file in the form that package pem decodes: with line feeds, and without
 // indentation. It is an error if the file has no block, or an encrypted one.
 func ReadPEM(path string) ([]byte, error) {
 	text, raw, err := Read(path)
-	if err != nil {
+	switch {
+	case bytes.HasPrefix(raw, []byte{0x30}) && !bytes.Contains(raw, []byte("-----BEGIN ")):
+		return nil, fmt.Errorf("%s is not PEM: if it is DER or PKCS #12, convert it with openssl", path)
+	case bytes.Contains(raw, []byte("-----BEGIN ")) && bytes.Contains(raw, []byte("-\x00-\x00-")):
+		return nil, fmt.Errorf("%s is partly UTF-16: save each part as UTF-8 before you concatenate them", path)
+	case err != nil:
 		return nil, err
 	}
+	// Concatenated files have a byte order mark each, and package pem would skip a block that follows one.
+	text = strings.ReplaceAll(text, "\ufeff", "")
 	var clean []byte
 	for _, line := range strings.FieldsFunc(text, func(r rune) bool { return r == '\r' || r == '\n' }) {
 		// Without a final line break, concatenation joins the last line and the next file's first.
@@ -65,8 +64,6 @@ func ReadPEM(path string) ([]byte, error) {
 		clean = append(append(clean, line...), '\n')
 	}
 	switch block, _ := pem.Decode(clean); {
-	case block == nil && bytes.HasPrefix(raw, []byte{0x30}):
-		return nil, fmt.Errorf("%s is not PEM: if it is DER or PKCS #12, convert it with openssl", path)
 	case block == nil:
 		return nil, fmt.Errorf("%s has no complete PEM block from a -----BEGIN line to an -----END line", path)
 	case strings.Contains(block.Type+block.Headers["Proc-Type"], "ENCRYPTED"):

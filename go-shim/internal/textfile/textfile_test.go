@@ -30,15 +30,23 @@ func TestEncodingsGiveTheSameText(t *testing.T) {
 	for content, want := range map[string]string{
 		"\ufeffsécret\r\n": "sécret\r\n",
 		"secret\x1a":       "secret",
+		"\x00\x00\x00":     "",
 		"\xff\x01\x80 raw": "\xff\x01\x80 raw",
 		"":                 "",
 		wide(binary.LittleEndian, "\ufeff鍵🔑"): "鍵🔑",
 		wide(binary.BigEndian, "\ufeff鍵🔑"):    "鍵🔑",
-		wide(binary.LittleEndian, "sécret"):   "sécret",
-		wide(binary.BigEndian, "sécret"):      "sécret",
 	} {
 		if got, raw, err := Read(write(t, content)); got != want || string(raw) != content || err != nil {
 			t.Errorf("%q: %q, %v", content, got, err)
+		}
+	}
+}
+
+func TestUTF16WithoutAMarkIsRejected(t *testing.T) {
+	for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
+		path := write(t, wide(order, "sécret\r\n"))
+		if text, _, err := Read(path); err == nil || !strings.Contains(err.Error(), "UTF-16") || !strings.Contains(err.Error(), path) {
+			t.Errorf("%v: %q, %v", order, text, err)
 		}
 	}
 }
@@ -49,6 +57,7 @@ func TestSavedFormsOfPEMKeepEveryBlock(t *testing.T) {
 	for name, content := range map[string]string{
 		"marks":         "\ufeff" + one + "\ufeff" + one,
 		"UTF-16":        wide(binary.LittleEndian, "\ufeff"+strings.ReplaceAll(two, "\n", "\r\n")),
+		"UTF-16 twice":  wide(binary.LittleEndian, "\ufeff"+one+"\ufeff"+one),
 		"CR":            strings.ReplaceAll(two, "\n", "\r"),
 		"indented":      "  " + strings.ReplaceAll(two, "\n", " \n\n\t"),
 		"title":         "subject=CN = test\n" + two,
@@ -61,10 +70,15 @@ func TestSavedFormsOfPEMKeepEveryBlock(t *testing.T) {
 }
 
 func TestUnusablePEMIsExplained(t *testing.T) {
+	one := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: make([]byte, 100)}))
 	for content, want := range map[string]string{
-		"":                                    "no complete PEM block",
-		"-----BEGIN CERTIFICATE-----\nAAAA\n": "no complete PEM block",
-		"\x30\x82\x01\x7f":                    "DER",
+		wide(binary.LittleEndian, one):                "UTF-16 without a byte order mark",
+		wide(binary.LittleEndian, "\ufeff"+one) + one: "partly UTF-16",
+		one + wide(binary.BigEndian, "\ufeff"+one):    "partly UTF-16",
+		"\x30\x82\x01\x00\x7f":                        "DER",
+		"":                                            "no complete PEM block",
+		"-----BEGIN CERTIFICATE-----\nAAAA\n":         "no complete PEM block",
+		"\x30\x82\x01\x7f":                            "DER",
 		string(pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY"})): "passphrase",
 	} {
 		path := write(t, content)

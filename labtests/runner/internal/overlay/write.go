@@ -50,7 +50,16 @@ func (o *Overlay) Write() error {
 			replace[src+rest] = file
 		}
 	}
-	for path, text := range o.Patched {
+	// No package that a lab imports needs the shim's requirements. In a workspace, go would still
+	// download their go.mod files, and raise the lab's own versions of them.
+	shimMod := filepath.Join(o.Shim, "go.mod")
+	bare, err := workspace.WithoutRequirements(shimMod)
+	if err != nil {
+		return err
+	}
+	patched := map[string]string{shimMod: bare}
+	maps.Copy(patched, o.Patched)
+	for path, text := range patched {
 		file := filepath.Join(o.Work, fmt.Sprint("patched-", len(replace), "-", filepath.Base(path)))
 		if err := os.WriteFile(file, []byte(text), 0o666); err != nil {
 			return err

@@ -1,21 +1,23 @@
 package workspace
 
 import (
-	"errors"
+	"os"
 
 	"golang.org/x/mod/modfile"
 )
 
-// WithoutShim returns a go.mod without its dependency on the shim. The bundled labs have one, whose
-// relative path does not hold in a copy.
-func WithoutShim(text []byte) ([]byte, error) {
-	mod, err := modfile.Parse("go.mod", text, nil)
+// WithoutRequirements returns the text of a go.mod file without the modules that it requires.
+func WithoutRequirements(file string) (string, error) {
+	text, err := os.ReadFile(file)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	if err := errors.Join(mod.DropRequire(ShimModule), mod.DropReplace(ShimModule, "")); err != nil {
-		return nil, err
+	mod, err := modfile.Parse(file, text, nil)
+	if err != nil {
+		return "", err
 	}
+	mod.SetRequire(nil)
 	mod.Cleanup()
-	return mod.Format()
+	text, err = mod.Format()
+	return string(text), err
 }
