@@ -10,6 +10,7 @@ mod descriptors;
 mod failures;
 mod fixtures;
 mod foreign_files;
+mod identities;
 mod kit;
 mod migration;
 mod page_cache;
