@@ -68,14 +68,14 @@ func (l groupLog) IsProtected() bool {
 	return time.Now().Before(u.protectedUntil)
 }
 
-// RetireCorruptFiles implements storageinfo.Log. An older library cannot, so its error stays.
+// RetireCorruptFiles implements storageinfo.Log.
 func (l groupLog) RetireCorruptFiles() error {
 	u := &l.disk.upkeep
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	hasNewSnapshot := u.hasNewSnapshot.Swap(false)
 	isDue := time.Since(u.retired) >= checkPause || (hasNewSnapshot && u.corrupt != nil)
-	if core.CanRetireFiles() && isDue {
+	if isDue {
 		u.corrupt = nil
 		err := l.disk.store.RetireCorruptFiles()
 		if errors.Is(err, core.ErrDecode) || errors.Is(err, core.ErrStorage) {

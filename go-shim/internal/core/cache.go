@@ -2,16 +2,12 @@
 
 package core
 
-/*
-#include "pontoon.h"
-#include "optional.h"
-*/
+// #include "pontoon.h"
 import "C"
 
-// This file has the calls that keep the log out of memory. They may be used only if HasLogCache is true.
+import "slices"
 
-// HasLogCache reports whether the linked library has these calls. One before 0.1.8 does not.
-func HasLogCache() bool { return C.has_log_cache() != 0 }
+// This file has the calls that keep the log out of memory.
 
 // Loaded is the result of Store.Read, for Node.LoadDone. The zero value has no entries.
 type Loaded struct{ view C.PontoonEntries }
@@ -51,12 +47,19 @@ func (n *Node) FirstIndex() (uint64, error) {
 	return uint64(index), n.errorOf(status)
 }
 
-// Outline calls pontoon_store_load_outline. It is like Load, but each run of committed commands is one
-// entry that IsOmitted.
+// Outline calls pontoon_store_load_outline. It returns a copy of all that was saved for a group, but each run of
+// committed commands is one entry that IsOmitted.
 func (s *Store) Outline(group uint64) (Stored, error) {
 	from, text := C.PontoonStored{struct_size: C.sizeof_PontoonStored}, newErrorText()
 	status := C.pontoon_store_load_outline(s.handle, C.uint64_t(group), &from, chars(text), size(text))
-	return s.takeLoaded(&from, text.errorOf(status))
+	if err := text.errorOf(status); err != nil {
+		return Stored{}, err
+	}
+	defer C.pontoon_store_load(s.handle, 0, nil, nil, 0) // frees the library's copy
+	stored := Stored{Entries: slices.Grow([]Entry(nil), int(from.entries_len))}
+	stored.fill(&from)
+	stored.CopyViews()
+	return stored, nil
 }
 
 // Read calls pontoon_store_read. The result is valid until the next Read, ReadDone or Close.
@@ -83,9 +86,6 @@ func (s *Store) Shrink() error {
 	status := C.pontoon_store_shrink(s.handle, chars(text), size(text))
 	return text.errorOf(status)
 }
-
-// CanRetireFiles reports whether the linked library has RetireCorruptFiles. One before 0.1.9 does not.
-func CanRetireFiles() bool { return C.can_retire_files() != 0 }
 
 // RetireCorruptFiles calls pontoon_store_retire_corrupt_files. It fails while the store needs a file that it could not read.
 func (s *Store) RetireCorruptFiles() error {

@@ -29,7 +29,7 @@
 //	reads.go      linearizable reads
 //	identity.go   lost storage and recovery
 //	store.go      the durable log
-//	cache.go      keeping the log out of memory; optional.h links without these calls
+//	cache.go      keeping the log out of memory
 //	types.go      the header's structs as Go types
 //	arguments.go, results.go, status.go   conversions to and from C
 //

@@ -2,16 +2,8 @@
 
 package core
 
-/*
-#include "pontoon.h"
-#include "optional.h"
-*/
+// #include "pontoon.h"
 import "C"
-
-var hasExpediteCommit = C.has_expedite_commit() != 0
-
-// HasExpediteCommit reports whether the linked library has Node.ExpediteCommit. One before 0.1.9 does not.
-func HasExpediteCommit() bool { return hasExpediteCommit }
 
 // ExpediteCommit calls pontoon_expedite_commit for a server whose clients wait for the latest entries.
 func (n *Node) ExpediteCommit(nowMS, id uint64) (Step, error) {

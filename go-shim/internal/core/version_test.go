@@ -2,6 +2,7 @@ package core
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -11,13 +12,16 @@ func TestOwnLibraryCausesNoWarning(t *testing.T) {
 	}
 }
 
-func TestVersionWarningNamesBothVersionsAndTheRemedy(t *testing.T) {
-	for library, name := range map[string]string{"": "0.1.4 or earlier", "0.1.5": "0.1.5", "0.3.0": "0.3.0"} {
-		warning := versionWarning("0.2.0", library)
-		for _, want := range []string{"module is version 0.2.0", "library is version " + name, "pontoon-lib"} {
-			if !strings.Contains(warning, want) {
-				t.Errorf("%q lacks %q", warning, want)
-			}
+// A library that has every function links, so only the warning shows that it is of another release.
+func TestOtherReleaseCausesOneWarningWithBothVersionsAndTheRemedy(t *testing.T) {
+	var isChecked atomic.Bool
+	warning := takeVersionWarning("99.0.0", &isChecked)
+	for _, want := range []string{"module is version 99.0.0", "library is version " + moduleVersion, "pontoon-lib"} {
+		if !strings.Contains(warning, want) {
+			t.Errorf("%q lacks %q", warning, want)
 		}
+	}
+	if again := takeVersionWarning("99.0.0", &isChecked); again != "" {
+		t.Errorf("the second call returns %q", again)
 	}
 }
