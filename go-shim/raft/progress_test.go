@@ -218,7 +218,7 @@ func TestHealthNamesServersThatHang(t *testing.T) {
 			})
 			for waited := time.Duration(0); waited < 2*detection; waited += 100 * time.Millisecond {
 				for _, node := range c.Nodes {
-					if err := node.Health(); waited >= detection || err != nil && err != raft.ErrNoLeader {
+					if err := node.Health(); waited >= detection || (err != nil && err.Error() != raft.ErrNoLeader.Error()) {
 						c.expectHealth(node, raft.ErrNoLeader, "no reply from server")
 					}
 				}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
-	"pontoon.dev/go-shim/internal/hook"
 )
 
 // A disk that is slow but works has no error of its own. It shows as elections, silent servers or a low
@@ -38,18 +37,6 @@ type diskComparison struct {
 	shortestSave time.Duration
 	index        uint64                   // the end of the leader's durable log at the start
 	roundTrips   map[uint64]time.Duration // the longest for each server
-}
-
-func init() {
-	hook.ExplainHealth = func(node any, health error) error {
-		if health == ErrNoLeader {
-			_ = node.(*Node).locked(func(r *replica) error { // a stopped node has its own error
-				health = r.withSlowDisk(health)
-				return nil
-			})
-		}
-		return health
-	}
 }
 
 // isDisruptive reports whether a save is long enough to disturb an election, which needs several in a row.
