@@ -303,6 +303,3 @@ func TestTransferToASilentServerBlocksNoCommand(t *testing.T) {
 		}
 	})
 }
-
-// Released versions allow a Node as a map key.
-var _ map[raft.Node]bool

@@ -90,7 +90,7 @@ type Life struct {
 	number  uint64
 	entered uint64 // calls of its methods
 	making  bool   // its constructor has not returned
-	data    string // of its latest call of Snapshot
+	data    []byte // of its latest call of Snapshot
 	lines   *lines.Server
 }
 

@@ -39,7 +39,7 @@ func (c *cluster) save(persister any, state, snapshot []byte, replaces bool) {
 		Flag: replaces, Last: uint64(len(state)), LogTerm: uint64(len(snapshot)),
 	}
 	if len(snapshot) == 0 {
-		snapshot = []byte(life.data)
+		snapshot = life.data
 	}
 	if len(snapshot) >= distinctive && bytes.Contains(state, snapshot) {
 		e.Text = trace.HasSnapshot
@@ -60,6 +60,6 @@ func (c *cluster) snapshotData(raft, data any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if life := c.lifeOf(raft); life != nil {
-		life.data = string(v.Bytes()) // the service may reuse its buffer
+		life.data = append(life.data[:0], v.Bytes()...) // the service may reuse its buffer
 	}
 }
