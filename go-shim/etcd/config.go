@@ -80,7 +80,6 @@ const (
 	// moments. Without a lease, a read is confirmed as with ReadOnlySafe.
 	//
 	// To lower ElectionTick or leave this option, keep the server stopped for its old election timeout.
-	// While any server runs a Pontoon before 0.1.5, both settings must be the same on all servers.
 	ReadOnlyLeaseBased
 )
 

@@ -65,8 +65,7 @@ func (rn *RawNode) stepMessage(m *message) error {
 		rn.isNew = false
 		rn.foundLeader(m)
 	}
-	// Version 0.1.2 sends its acknowledgements as MsgHeartbeatResp.
-	if err == nil && (m.typ == pb.MsgAppResp || m.typ == pb.MsgHeartbeatResp) && m.term == rn.state.Term {
+	if err == nil && m.typ == pb.MsgAppResp && m.term == rn.state.Term {
 		rn.activeUntil[m.from] = rn.in(1)
 	}
 	if errors.Is(err, core.ErrDecode) || errors.Is(err, core.ErrVersion) {

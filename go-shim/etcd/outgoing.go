@@ -72,7 +72,7 @@ func (rn *RawNode) convert(from *core.Message) (m message, ok bool) {
 	return m, true
 }
 
-// mergeAcks makes one MsgAppResp that has all of acks in its Responses field. Version 0.1.2 reads only
+// mergeAcks makes one MsgAppResp that has all of acks in its Responses field. A program sees only
 // the outer message, so that is the last rejection, or else the highest acknowledgement.
 func mergeAcks(acks []message) Message {
 	if len(acks) == 1 {
