@@ -42,7 +42,7 @@ func TestSnapshotLeavesAPartOfTheReserveForTheLog(t *testing.T) {
 	})
 }
 
-// The volumes hold two files with little to spare, which was enough for release 0.1.2.
+// The volumes hold two files with little to spare.
 func TestSnapshotsContinueOnATightVolume(t *testing.T) {
 	runBulk(t, bulkOptions{stateBytes: 480 << 10}, func(c *bulk) {
 		leader, _, _ := c.roles()

@@ -113,7 +113,7 @@ func TestJoinRequestHasOneEffectOnItsSenderOnly(t *testing.T) {
 		self := voter(2)
 		self.Learner, self.Data = true, "first"
 		late := c.capture(forward.Join, func() { c.must(c.Nodes[2].Join(context.Background(), self, voter(1))) })
-		c.must(c.Nodes[1].SetMemberData(context.Background(), 2, "second")) // its hello opens no session at the leader
+		c.must(c.Nodes[1].SetMemberData(context.Background(), 2, "second"))
 		time.Sleep(time.Minute)
 		before, _ := c.Nodes[1].Members()
 		unissued, forAnother := late, late

@@ -307,3 +307,15 @@ func TestFoundersAgree(t *testing.T) {
 		}
 	}
 }
+
+func TestSetMemberDataDoesNotWaitForASilentMember(t *testing.T) {
+	routed(t, 3, func(c *cluster, leader *raft.Node) {
+		id := leader.State().ID
+		c.Network.Isolate(id%3+1, true)
+		began := time.Now()
+		c.succeed(leader.SetMemberData(c.Context(), id, "data"))
+		if took := time.Since(began); took > 100*time.Millisecond {
+			t.Errorf("the call took %v of virtual time", took)
+		}
+	})
+}

@@ -36,7 +36,7 @@ func (r *replica) reportReadiness(reply *forward.Message) {
 	reply.Applied, reply.HasApplied, reply.Text = r.applier.applied, true, r.obstacle()
 	reply.DeclinesOffer = reply.Text == "" && r.declinesOffer()
 	if reply.DeclinesOffer && r.avoidsLeadership {
-		reply.Text = busyObstacle // an older leader ranks a busy voter after the idle ones, but still accepts it
+		reply.Text = busyObstacle // together with DeclinesOffer, this encodes AvoidLeadership
 	}
 }
 
@@ -56,16 +56,16 @@ func decodeReport(id uint64, reply forward.Message) voterReport {
 	return v
 }
 
-// askVoter counts only the log of a server that cannot report, such as one of a version before 0.1.3.
+// askVoter counts only the log of a server with ProfileLab, which cannot report.
 func (n *Node) askVoter(ctx context.Context, id uint64) voterReport {
 	welcome, err := n.hello(ctx, id, never)
 	switch {
-	case err != nil && !errors.Is(err, ErrUnsupported):
-		return voterReport{id: id, readiness: voterSilent}
-	case err != nil || !welcome.HasApplied:
+	case errors.Is(err, errNoHello):
 		var peer core.Peer
 		_ = n.locked(func(r *replica) error { peer, _ = r.peer(id); return nil }) // a stopped node transfers nothing
-		return voterReport{id: id, readiness: voterIdle, applied: peer.Match, session: welcome.Session}
+		return voterReport{id: id, readiness: voterIdle, applied: peer.Match}
+	case err != nil:
+		return voterReport{id: id, readiness: voterSilent}
 	default:
 		return decodeReport(id, welcome)
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // dataPrefix marks a member's data among encoded addresses. The record has the form of an address,
-// and the member's real address follows it, so earlier versions read it and then overwrite it.
+// and the member's real address follows it.
 const dataPrefix = "\x00data:"
 
 // demotedPrefix and the digit 1 precede the stored data of a server that was ever demoted. A voter

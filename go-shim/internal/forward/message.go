@@ -66,13 +66,13 @@ type Message struct {
 	Causes  uint64   // one bit for each of the errors that package raft lists
 	Text    string   // after a hello or commands, why the receiver could not serve as leader
 
-	// Applied is the receiver's applied index, in the reply to a hello. Versions before 0.1.3 omit it.
+	// Applied is the receiver's applied index, in the reply to a hello.
 	Applied    uint64
 	HasApplied bool
-	// IsStalled is true, in the reply to a hello, if the receiver leads and cannot commit. Versions before 0.1.9 omit it.
+	// IsStalled is true, in the reply to a hello, if the receiver leads and cannot commit.
 	IsStalled bool
 	// DeclinesOffer is true, in the reply to a hello, if the receiver has no obstacle, but a leader that can
-	// serve should not transfer to it. Versions before 0.1.9 omit it.
+	// serve should not transfer to it.
 	DeclinesOffer bool
 }
 
@@ -159,8 +159,7 @@ var longZero = []byte{253, 0, 0, 0, 0, 0, 0, 0, 0}
 const helloBytesMax = 64
 
 // Hello turns a probe of the core into a hello, by writing its last field, a zero, in the long form.
-// A version without this package takes it for a probe and replies with a message of the core. That
-// tells it from a server that is down, whereas a transport reports a rejected request as a lost one.
+// That form is a part of the protocol.
 func Hello(probe []byte) []byte { return append(bytes.Clone(probe[:len(probe)-1]), longZero...) }
 
 // MayBeHello reports whether a request is a hello, provided that it is a PreVote.
