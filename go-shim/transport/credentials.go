@@ -25,7 +25,6 @@ const (
 // credentials are a server's TLS configuration. They are replaced as a whole.
 type credentials struct {
 	config *tls.Config
-	policy tlsPolicy
 	// namesID is true if the certificate is for a server ID.
 	namesID bool
 	// expiry is when the certificate or its authority expires. It is zero if a hook of the
@@ -42,27 +41,18 @@ type credentials struct {
 var errNewAuthority = errors.New("the reloaded certificate comes from a new authority, and no server has connected with it yet: " +
 	"put the previous files back, unless all servers have the new authority. Then restart one server to test it")
 
-// newCredentials checks that config has a certificate of this server.
+// newCredentials checks that a result of LoadTLS has a certificate of this server.
 func (o *Options) newCredentials(config *tls.Config) (*credentials, error) {
-	if len(config.Certificates) == 0 || config.RootCAs == nil {
-		return nil, fmt.Errorf("%w: TLS needs this server's certificate in Certificates, and the cluster's authority in RootCAs", ErrOptions)
-	}
-	chain, err := x509.ParseCertificates(bytes.Join(config.Certificates[0].Certificate, nil))
-	if err == nil && len(chain) == 0 {
-		return nil, fmt.Errorf("%w: the certificate in TLS is empty", ErrOptions)
-	}
-	if err == nil {
-		err = o.verifyOwn(chain[0])
-	}
+	chain, err := findChain(config, o.verifyOwn)
 	if err != nil {
-		return nil, fmt.Errorf("%w: TLS has no certificate of %s: %w", ErrOptions, o.name(), err)
+		return nil, fmt.Errorf("%w: %s has no certificate of %s: %w", ErrOptions, o.TLSDir, o.name(), err)
 	}
 	return credentialsOf(config, chain), nil
 }
 
 // credentialsOf returns the credentials for a configuration in which chain is this server's certificate.
 func credentialsOf(config *tls.Config, chain []*x509.Certificate) *credentials {
-	c := &credentials{config: config, policy: peerTLS{config}, namesID: namesID(chain[0])}
+	c := &credentials{config: config, namesID: namesID(chain[0])}
 	if config.GetClientCertificate == nil {
 		c.expiry, c.invalid = chainExpiry(chain, config.RootCAs)
 	}
@@ -119,8 +109,6 @@ func (o *Options) load() (*credentials, error) {
 	switch {
 	case o.PeerTLS != nil:
 		return o.peerCredentials()
-	case o.TLS != nil:
-		return o.sharedCredentials()
 	case o.TLSDir == "":
 		return nil, nil
 	}
@@ -161,9 +149,6 @@ func (t *TCP) checkCertificate() (time.Time, error) {
 
 // watchCredentials reloads Options.TLSDir and logs a certificate near expiry, until Close.
 func (t *TCP) watchCredentials() {
-	if shared, ok := t.credentials.Load().policy.(*sharedTLS); ok {
-		shared.start(t.options.Logger)
-	}
 	ticker := time.NewTicker(reloadInterval)
 	defer ticker.Stop()
 	var warned time.Time

@@ -100,7 +100,7 @@ func TestExpiryWarningCoversTheAuthority(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			expiry := time.Now().AddDate(10, 0, 0)
 			a, dir := authorityOfAge(t, time.Until(expiry)-c.left)
-			server := listenOn(t, &link{}, Options{ID: 2, TLS: must(LoadTLS(issue(a, dir, 2))), ExpiryWarning: c.warning})
+			server := listenOn(t, &link{}, Options{ID: 2, PeerTLS: must(LoadTLS(issue(a, dir, 2))), ExpiryWarning: c.warning})
 			if got, err := server.Group(1).CheckCertificate(); !got.Equal(expiry) || (err != nil) != c.warns {
 				t.Errorf("%+v: %v, %v", c, got, err)
 			}
@@ -176,13 +176,13 @@ func TestConfigHookCannotDropClientAuthentication(t *testing.T) {
 				hooked++
 				return &tls.Config{Certificates: config.Certificates, ClientAuth: auth}, nil
 			}
-			listenOn(t, l, Options{ID: 2, TLS: config}).Group(1).Serve(handlerFunc(echo))
+			listenOn(t, l, Options{ID: 2, PeerTLS: config}).Group(1).Serve(handlerFunc(echo))
 			foreign := must(LoadTLS(issue(must(NewAuthority("other")), t.TempDir(), 1))).Certificates[0]
 			member := must(LoadTLS(issue(a, t.TempDir(), 1)))
 			for name, presented := range map[string]*tls.Certificate{"member": &member.Certificates[0], "foreign": &foreign, "no": {}} {
 				client := member.Clone()
 				client.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return presented, nil }
-				if got := reaches(listenOn(t, &link{}, Options{ID: 1, TLS: client}), l); got != (name == "member") {
+				if got := reaches(listenOn(t, &link{}, Options{ID: 1, PeerTLS: client}), l); got != (name == "member") {
 					t.Errorf("%v, %s certificate: accepted is %v", auth, name, got)
 				}
 			}

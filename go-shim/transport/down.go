@@ -19,7 +19,7 @@ type downReporter interface{ ReportDown(id uint64) }
 const (
 	// probeName is the name in the handshake of a connection that only asks for one byte.
 	probeName = "probe"
-	// probeFull is that byte if the server is at its limit of connections. Before 0.1.6 it is always 0.
+	// probeFull is that byte if the server is at its limit of connections.
 	probeFull = 1
 	// probesMax is how often a dying process may still accept a connection.
 	probesMax = 3

@@ -4,7 +4,6 @@ package transport
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"testing"
 	"testing/synctest"
@@ -12,11 +11,11 @@ import (
 )
 
 func TestFlippedLengthBitIsDetectedBeforeTheBody(t *testing.T) {
-	r := newFrameReader(nil, true)
+	r := newFrameReader(nil)
 	for length := range 200 {
 		for bit := range 32 {
 			f, header := frame{number: 7, body: make([]byte, length)}, [frameHeader]byte{}
-			f.encodeHeader(&header, true)
+			f.encodeHeader(&header)
 			header[bit/8] ^= 1 << (bit % 8)
 			r.Reset(bytes.NewReader(header[:]))
 			if _, err := r.next(); !errors.Is(err, errCorrupt) {
@@ -45,15 +44,5 @@ func TestFlippedLengthBitFailsItsRequestImmediately(t *testing.T) {
 				t.Errorf("on a new connection: %q, %v", got.reply, got.err)
 			}
 		})
-	}
-}
-
-// Releases 0.1.1 to 0.1.7 send a checksum, and no other flag.
-func TestFrameWithoutALengthCheckIsAccepted(t *testing.T) {
-	body, header := []byte("hi"), [frameHeader]byte{0: 2, 4: 7, 20: flagChecksum}
-	binary.LittleEndian.PutUint32(header[8:], checksum(&header, body))
-	got, err := newFrameReader(bytes.NewReader(append(header[:], body...)), true).next()
-	if err != nil || got.number != 7 || !bytes.Equal(got.body, body) {
-		t.Errorf("got %+v, %v", got, err)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"encoding/hex"
+	"errors"
 	"io"
 	"math"
 	"math/rand/v2"
@@ -17,8 +19,8 @@ import (
 
 func TestEveryTwoBitErrorInAFrameIsDetected(t *testing.T) {
 	f, header := frame{number: 7, group: 3, body: []byte("sixteen bytes...")}, [frameHeader]byte{}
-	f.encodeHeader(&header, true)
-	r := newFrameReader(nil, true)
+	f.encodeHeader(&header)
+	r := newFrameReader(nil)
 	for first := range 8 * (frameHeader + len(f.body)) {
 		for second := range first + 1 { // equal bits leave the frame intact
 			if first/8 == 2 || first/8 == 3 || second/8 == 2 || second/8 == 3 {
@@ -66,46 +68,19 @@ func TestCorruptFramesAreNeverDelivered(t *testing.T) {
 	}
 }
 
-// The bytes are those that commit f46fc80 sends and expects.
-func TestOlderClientGetsRepliesWithoutChecksums(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := &link{}
-		listenOn(t, l, Options{ID: 2}).Group(1).Serve(handlerFunc(echo))
-		conn, _ := l.connect(context.Background(), "", "")
-		defer conn.Close()
-		const zeros, id = "\x00\x00\x00\x00\x00\x00\x00", "\x02\x00\x00\x00" + "\x01\x02\x03\x04\x05\x06\x07\x08"
-		io.WriteString(conn, "pontoon1\x01"+"\x01"+zeros+"\x02"+zeros+"\x00"+zeros+"\x00"+zeros+"\x00")
-		io.WriteString(conn, id+"\x01"+zeros+"\x00"+"hi")
-		want := id + "\x00" + zeros + "\x00" + "hi"
-		got := make([]byte, len(want))
-		if _, err := io.ReadFull(conn, got); err != nil || string(got) != want {
-			t.Errorf("the reply is %q, %v, want %q", got, err, want)
-		}
-	})
-}
-
-// serveAsOlderVersion echoes requests as commit f46fc80 does: with the same 8 bytes of ID, and no flags.
-func serveAsOlderVersion(conn net.Conn) {
-	defer conn.Close()
-	readGreeting(conn)
-	for header := make([]byte, frameHeader); ; {
-		if _, err := io.ReadFull(conn, header); err != nil {
-			return
-		}
-		body := make([]byte, binary.LittleEndian.Uint32(header))
-		io.ReadFull(conn, body)
-		clear(header[12:])
-		conn.Write(append(header, body...))
+// A server of the previous release expects these bytes during a rolling upgrade.
+func TestFrameHeaderKeepsItsEncoding(t *testing.T) {
+	var header [frameHeader]byte
+	(&frame{number: 7, group: 3, body: []byte("hi")}).encodeHeader(&header)
+	if got := hex.EncodeToString(header[:]); got != "0200000007000000432c52dc03000000000000000e" {
+		t.Errorf("the header is %s", got)
 	}
 }
 
-// An older server sends no receipts, so only the writes show that a long request makes progress.
-func TestOlderServerRepliesOverASlowLink(t *testing.T) {
+func TestRequestIDsWrapAroundOnASlowLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &link{accepted: make(chan net.Conn, 1), bytesPerSecond: 200 << 10}
-		go func() { serveAsOlderVersion(<-l.accepted) }()
-		one := connectTo(listenOn(t, &link{}, Options{ID: 1}), l, 2)
-		one.peer(2).long.number = math.MaxUint32 - 1 // the IDs wrap around
+		one := linkedPair(t, &link{bytesPerSecond: 200 << 10}, echo)
+		one.peer(2).long.number = math.MaxUint32 - 1
 		for _, length := range []int{longRequest, 4 << 20, longRequest} {
 			request := bytes.Repeat([]byte("x"), length)
 			if got := <-sendTo2(one, request); got.err != nil || !bytes.Equal(got.reply, request) {
@@ -113,4 +88,67 @@ func TestOlderServerRepliesOverASlowLink(t *testing.T) {
 			}
 		}
 	})
+}
+
+// uncheckedFrames have the ID 1, the group 1 and no check of their length.
+func uncheckedFrames() map[string][]byte {
+	body, plain := []byte("hi"), [frameHeader]byte{0: 2, 4: 1, 12: 1}
+	summed := plain
+	summed[20] = flagChecksum
+	binary.LittleEndian.PutUint32(summed[8:], checksum(&summed, body))
+	return map[string][]byte{"no checksum": append(plain[:], body...), "only a checksum": append(summed[:], body...)}
+}
+
+func TestRequestWithoutChecksIsRejectedAndLogged(t *testing.T) {
+	for name, request := range uncheckedFrames() {
+		synctest.Test(t, func(t *testing.T) {
+			l, logs := &link{}, &logLines{}
+			listenOn(t, l, Options{ID: 2, Logger: logs.logger()}).Group(1).Serve(handlerFunc(func([]byte) ([]byte, error) {
+				t.Errorf("%s: the request is delivered", name)
+				return nil, nil
+			}))
+			conn := must(l.connect(context.Background(), "", ""))
+			defer conn.Close()
+			must(conn.Write(append(greeting{purpose: forRequests, from: 1, to: 2}.encode(), request...)))
+			must(io.ReadAll(conn)) // the server closes the connection
+			if logs.count("a release before 0.1.8: upgrade it") != 1 {
+				t.Errorf("%s: the log does not name the cause", name)
+			}
+		})
+	}
+}
+
+func TestReplyWithoutChecksIsRejectedAndLogged(t *testing.T) {
+	for name, reply := range uncheckedFrames() {
+		synctest.Test(t, func(t *testing.T) {
+			l, logs := &link{accepted: make(chan net.Conn, 1)}, &logLines{}
+			go func() {
+				conn := <-l.accepted
+				defer conn.Close()
+				must(readGreeting(conn))
+				must(newFrameReader(conn).next())
+				must(conn.Write(reply))
+				_, _ = io.Copy(io.Discard, conn) // the client closes the connection
+			}()
+			one := connectTo(listenOn(t, &link{}, Options{ID: 1, Logger: logs.logger()}), l, 2)
+			if got := <-sendTo2(one, []byte("hi")); !errors.Is(got.err, errOldRelease) {
+				t.Errorf("%s: got %q, %v", name, got.reply, got.err)
+			}
+			if logs.count("a release before 0.1.8: upgrade it") != 1 {
+				t.Errorf("%s: the log does not name the cause", name)
+			}
+		})
+	}
+}
+
+func TestLaterFrameWithoutChecksIsCorrupt(t *testing.T) {
+	var first [frameHeader]byte
+	(&frame{}).encodeHeader(&first)
+	for name, second := range uncheckedFrames() {
+		r := newFrameReader(bytes.NewReader(append(first[:], second...)))
+		must(r.next())
+		if _, err := r.next(); !errors.Is(err, errCorrupt) {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
 }

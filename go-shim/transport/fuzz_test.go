@@ -21,10 +21,8 @@ func (recordedConn) SetReadDeadline(time.Time) error { return nil }
 // FuzzConnection reads bytes as a handshake with frames, and as the chunks of a snapshot.
 func FuzzConnection(f *testing.F) {
 	var header [frameHeader]byte
-	for _, withChecksum := range []bool{false, true} {
-		(&frame{number: 1, group: 1, body: []byte("abc")}).encodeHeader(&header, withChecksum)
-		f.Add(append(append(greeting{purpose: forRequests, name: checksumOffer}.encode(), header[:]...), "abc"...))
-	}
+	(&frame{number: 1, group: 1, body: []byte("abc")}).encodeHeader(&header)
+	f.Add(append(append(greeting{purpose: forRequests, name: checksumOffer}.encode(), header[:]...), "abc"...))
 	f.Add([]byte("\x03\x00\x00\x00abc\x00\x00\x00\x00"))
 	f.Add(binary.LittleEndian.AppendUint32(nil, noSnapshot))
 	f.Fuzz(func(t *testing.T, input []byte) {
@@ -32,7 +30,7 @@ func FuzzConnection(f *testing.F) {
 		if hello, err := readGreeting(in); err == nil && !bytes.HasPrefix(input, hello.encode()) {
 			t.Fatalf("the handshake %+v has another encoding", hello)
 		}
-		for frames := newFrameReader(in, false); ; {
+		for frames := newFrameReader(in); ; {
 			next, err := frames.next()
 			if err != nil {
 				break

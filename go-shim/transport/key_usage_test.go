@@ -20,11 +20,3 @@ func TestOnlyCertificateMustServeBothRoles(t *testing.T) {
 		t.Errorf("got %v, want an error about the key usage", err)
 	}
 }
-
-func TestClientCertificateIsChosenByItsKeyUsage(t *testing.T) {
-	server, client := certificateFor(x509.ExtKeyUsageServerAuth), certificateFor(x509.ExtKeyUsageClientAuth)
-	chain := listedClientChain(&tls.Config{Certificates: []tls.Certificate{server, client}})
-	if len(chain) == 0 || !chain[0].Equal(client.Leaf) {
-		t.Error("the certificate for client authentication is not chosen")
-	}
-}

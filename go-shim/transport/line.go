@@ -181,7 +181,7 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 	l.watch.hasRequest.Store(false)
 	l.watch.reset()
 	l.transport.start(func() {
-		writeFrames(conn, frames, stop, true, &l.watch)
+		writeFrames(conn, frames, stop, &l.watch)
 		conn.Close()
 	})
 	l.transport.start(func() {
@@ -192,22 +192,20 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 		conn.Close()
 	})
 	defer close(stop)
-	r := newFrameReader(replyReader{conn, l}, false)
+	r := newFrameReader(replyReader{conn, l})
 	for isFirst := true; ; isFirst = false {
 		reply, err := r.next()
 		if err != nil {
-			l.transport.logCorrupt(conn, err)
+			l.transport.logInvalidFrame(conn, err)
 			if !isFirst {
 				l.transport.noteDisconnected(l.to, err)
 			}
 			return err
 		}
-		if isFirst && reply.number == 0 {
+		if isFirst {
 			l.transport.noteConnected(l.to, conn, reply.body)
-		} else if isFirst { // from a version before 0.1.1
-			l.transport.noteConnected(l.to, conn, nil)
 		}
-		number := uint32(reply.number) // an older server returns the request's checksum above it
+		number := uint32(reply.number)
 		l.mu.Lock()
 		if isFirst {
 			l.roundTrip = time.Since(began)

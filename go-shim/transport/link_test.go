@@ -90,7 +90,7 @@ func echo(request []byte) ([]byte, error) { return request, nil }
 func listenOn(t *testing.T, l *link, options Options) *TCP {
 	t.Helper()
 	l.accepted, l.closed = make(chan net.Conn, 16), make(chan struct{})
-	options.Listener, options.InsecurePlainText = l, options.PeerTLS == nil && options.TLS == nil && options.TLSDir == ""
+	options.Listener, options.InsecurePlainText = l, options.PeerTLS == nil && options.TLSDir == ""
 	if options.Logger == nil {
 		options.Logger = slog.New(slog.DiscardHandler)
 	}

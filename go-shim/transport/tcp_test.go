@@ -118,7 +118,7 @@ type end struct {
 }
 
 func listen(t *testing.T, id uint64, config *tls.Config, logs io.Writer) end {
-	server, err := transport.Listen(transport.Options{ID: id, Address: "127.0.0.1:0", TLS: config, InsecurePlainText: config == nil, Logger: slog.New(slog.NewTextHandler(logs, nil))})
+	server, err := transport.Listen(transport.Options{ID: id, Address: "127.0.0.1:0", PeerTLS: config, InsecurePlainText: config == nil, Logger: slog.New(slog.NewTextHandler(logs, nil))})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -381,7 +381,7 @@ func TestStrangersAreRefused(t *testing.T) {
 // Both ends of a refused connection say why.
 func TestCertificatesThatDoNotFit(t *testing.T) {
 	config := certificates(t)
-	if _, err := transport.Listen(transport.Options{ID: 1, Address: "127.0.0.1:0", TLS: config("ours2")}); !errors.Is(err, transport.ErrOptions) {
+	if _, err := transport.Listen(transport.Options{ID: 1, Address: "127.0.0.1:0", PeerTLS: config("ours2")}); !errors.Is(err, transport.ErrOptions) {
 		t.Errorf("another server's certificate: %v", err)
 	}
 	var logs logBuffer
@@ -396,8 +396,8 @@ func TestCertificatesThatDoNotFit(t *testing.T) {
 }
 
 func TestListenExplains(t *testing.T) {
-	for _, options := range []transport.Options{{}, {TLS: &tls.Config{}}, {TLS: &tls.Config{}, InsecurePlainText: true},
-		{TLSDir: "any", InsecurePlainText: true}, {TLSDir: "any", TLS: &tls.Config{}}, {InsecurePlainText: true, ExpiryWarning: -1}} {
+	for _, options := range []transport.Options{{}, {PeerTLS: &tls.Config{}}, {PeerTLS: &tls.Config{}, InsecurePlainText: true},
+		{TLSDir: "any", InsecurePlainText: true}, {TLSDir: "any", PeerTLS: &tls.Config{}}, {InsecurePlainText: true, ExpiryWarning: -1}} {
 		if _, err := transport.Listen(options); !errors.Is(err, transport.ErrOptions) {
 			t.Errorf("%+v: %v", options, err)
 		}

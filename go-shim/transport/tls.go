@@ -101,7 +101,7 @@ func (t *TCP) connectAs(ctx context.Context, address, name string, via route) (n
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	secure := tls.Client(conn, own.policy.clientConfig(name))
+	secure := tls.Client(conn, clientConfig(own.config, name))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		conn.Close()
 		return nil, fmt.Errorf("transport: %s: %w", address, err)

@@ -9,9 +9,9 @@ import (
 // acceptTLS runs the handshake of an accepted connection. It also reports whether this server's certificate
 // is for a server ID. A callback of Options.PeerTLS can change that with each connection.
 func (t *TCP) acceptTLS(raw net.Conn, own *credentials) (secure *tls.Conn, ownNamesID bool, err error) {
-	config := own.policy.serverConfig()
+	config := serverConfig(own.config)
 	ownNamesID = own.namesID
-	if t.options.Host != "" && t.options.PeerTLS != nil && choosesServerCertificate(own.config) {
+	if t.options.Host != "" && choosesServerCertificate(own.config) {
 		config = t.options.observeOwnCertificate(config, func(leaf *x509.Certificate) {
 			ownNamesID = own.namesID || namesID(leaf)
 		})
@@ -21,10 +21,10 @@ func (t *TCP) acceptTLS(raw net.Conn, own *credentials) (secure *tls.Conn, ownNa
 	return secure, ownNamesID, err
 }
 
-// observeOwnCertificate wraps a result of peerTLS.serverConfig. During the handshake, observe gets this
+// observeOwnCertificate wraps a result of serverConfig. During the handshake, observe gets this
 // server's entry in Certificates, if there is one, and then the result of GetCertificate, if that replaces it.
 func (o *Options) observeOwnCertificate(config *tls.Config, observe func(leaf *x509.Certificate)) *tls.Config {
-	return afterHook(config, func(_ *tls.ClientHelloInfo, chosen *tls.Config) *tls.Config {
+	return afterHook(config, func(chosen *tls.Config) *tls.Config {
 		if chain, _ := findChain(chosen, o.verifyOwnName); chain != nil {
 			observe(chain[0])
 		}
