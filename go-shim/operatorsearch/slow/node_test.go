@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"pontoon.dev/go-shim/internal/simlog"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/storage"
@@ -24,8 +25,15 @@ type nodes struct {
 	cleanUp func(func())
 }
 
+func init() { simlog.UseTinySegments() }
+
 // newLog returns an empty log for the host that has this directory.
-var newLog = func(*nodes, string) raft.Storage { return &storage.Memory{} }
+func (n *nodes) newLog(dir string) raft.Storage {
+	disk, err := storage.Open(filepath.Join(dir, "log"))
+	n.must(err)
+	n.cleanUp(func() { disk.Close() }) // it fails if the directory was wiped
+	return disk.Group(1)
+}
 
 func newNodes(w *world, c *rafttest.Cluster) hosts {
 	n := &nodes{world: w, network: c.Network, cleanUp: c.Cleanup}
@@ -40,7 +48,7 @@ func member(host uint64) raft.Member { return raft.Member{ID: host, Address: raf
 
 func (n *nodes) wipe(host uint64) {
 	n.must(os.RemoveAll(filepath.Join(n.root, rafttest.Address(host))))
-	n.logs[host] = newLog(n, filepath.Join(n.root, rafttest.Address(host)))
+	n.logs[host] = n.newLog(filepath.Join(n.root, rafttest.Address(host)))
 	if host != newcomer && n.started[host] == nil {
 		n.must(raft.Bootstrap(n.logs[host], member(leader), member(follower), member(bystander)))
 	}
@@ -96,13 +104,7 @@ func (w *world) propose(ctx context.Context, node *raft.Node) error {
 }
 
 func (w *world) proposeAll(node *raft.Node) error {
-	proposer, ok := any(node).(interface {
-		ProposeAll(context.Context, [][]byte) ([]raft.Result, []error)
-	})
-	if !ok {
-		return errors.ErrUnsupported // in 0.1.2
-	}
-	_, errs := proposer.ProposeAll(w.ctx, [][]byte{command(8), command(8)})
+	_, errs := node.ProposeAll(w.ctx, [][]byte{command(8), command(8)})
 	return errors.Join(errs...)
 }
 

@@ -18,8 +18,7 @@ import (
 	"pontoon.dev/go-shim/transport"
 )
 
-// servers are hosts that run a cluster.Server on TCP. Release 0.1.2 has no such type, and runs
-// the table without this file.
+// servers are hosts that run a cluster.Server on TCP.
 type servers struct {
 	*world
 	network *simnet.Network

@@ -4,27 +4,19 @@ package slow
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"math"
 	"os"
 	"runtime/debug"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
-)
-
-var (
-	record  = flag.String("record", "", "write the results to this `file`, and do not fail")
-	compare = flag.String("compare", "", "compare the results with these recorded `files`, separated by commas")
 )
 
 const hung = 24 * time.Hour
@@ -104,24 +96,12 @@ func (c cell) limit(call call) (time.Duration, string) {
 
 // result is the outcome of a call.
 type result struct {
-	Took    time.Duration
-	Error   string `json:",omitempty"`
-	Fault   string `json:",omitempty"` // what the table does not allow
-	WasFull bool   `json:",omitempty"`
+	Took  time.Duration
+	Fault string // what the table does not allow
 }
 
 func TestTable(t *testing.T) {
 	debug.SetGCPercent(1000)
-	var mu sync.Mutex
-	results, releases := map[string]result{}, readReleases(t)
-	t.Cleanup(func() {
-		if *record != "" {
-			encoded, err := json.MarshalIndent(results, "", " ")
-			if err := errors.Join(err, os.WriteFile(*record, encoded, 0o600)); err != nil {
-				t.Error(err)
-			}
-		}
-	})
 	for _, c := range cells() {
 		by, load := strings.Replace(c.by.String(), hung.String(), "hung", 1), map[bool]string{false: "idle", true: "writes"}[c.isLoaded]
 		if c.isEarly {
@@ -129,18 +109,10 @@ func TestTable(t *testing.T) {
 		}
 		t.Run(strings.Join([]string{c.name, c.part, by, c.where, load}, "/"), func(t *testing.T) {
 			t.Parallel()
-			for i, now := range runCell(t, c) {
-				name := t.Name() + ": " + c.calls[i].name
-				mu.Lock()
-				results[name] = now
-				mu.Unlock()
-				if t.Logf("%s: %v", c.calls[i].name, now.Took); now.Fault != "" && *record == "" {
-					t.Errorf("%s: %s", c.calls[i].name, now.Fault)
-				}
-				for file, release := range releases {
-					if old, ok := release[name]; ok && old.Error == "" && !now.WasFull && now.Took > 2*max(old.Took, 2*c.timeout()) {
-						t.Errorf("%s takes %v, and took %v in %s", c.calls[i].name, now.Took, old.Took, file)
-					}
+			for i, outcome := range runCell(t, c) {
+				t.Logf("%s: %v", c.calls[i].name, outcome.Took)
+				if outcome.Fault != "" {
+					t.Errorf("%s: %s", c.calls[i].name, outcome.Fault)
 				}
 			}
 		})
@@ -161,19 +133,6 @@ func cells() (all []cell) {
 		}
 	}
 	return all
-}
-
-func readReleases(t *testing.T) map[string]map[string]result {
-	releases := map[string]map[string]result{}
-	for _, file := range strings.FieldsFunc(*compare, func(r rune) bool { return r == ',' }) {
-		var results map[string]result
-		encoded, err := os.ReadFile(file)
-		if err := errors.Join(err, json.Unmarshal(encoded, &results)); err != nil || len(results) == 0 {
-			t.Fatalf("%s has no results: %v", file, err)
-		}
-		releases[file] = results
-	}
-	return releases
 }
 
 func runCell(t *testing.T, c cell) (results []result) {
@@ -259,10 +218,9 @@ func (w *world) run() []result {
 		done[i] = make(chan result, 1)
 		w.tasks.Go(func() {
 			err := call.run(w)
-			w.noteFullLogs()
-			outcome := result{Took: time.Since(began), WasFull: w.wasHeld(call)}
+			outcome := result{Took: time.Since(began)}
 			if limit, reason := w.limit(call); err != nil {
-				outcome.Error, outcome.Fault = err.Error(), fmt.Sprintf("it fails after %v: %v", outcome.Took, err)
+				outcome.Fault = fmt.Sprintf("it fails after %v: %v", outcome.Took, err)
 			} else if outcome.Took >= limit {
 				outcome.Fault = fmt.Sprintf("it takes %v, although %s", outcome.Took, reason)
 			}
@@ -270,8 +228,8 @@ func (w *world) run() []result {
 		})
 	}
 	await := func(limit time.Duration, condition func() bool) bool {
-		for end := time.Now().Add(limit); !condition() && time.Now().Before(end); time.Sleep(w.timeout() / 2) {
-			w.noteFullLogs()
+		for end := time.Now().Add(limit); !condition() && time.Now().Before(end); {
+			time.Sleep(w.timeout() / 2)
 		}
 		return condition()
 	}
@@ -285,7 +243,7 @@ func (w *world) run() []result {
 	results := make([]result, len(done))
 	for i := range done {
 		if len(done[i]) == 0 {
-			results[i] = result{Took: hung, Error: "timeout", Fault: fmt.Sprint("it does not finish after the recovery: ", w.health())}
+			results[i] = result{Took: hung, Fault: fmt.Sprint("it does not finish after the recovery: ", w.health())}
 		} else if results[i] = <-done[i]; results[i].Fault == "" && w.health() != nil {
 			results[i].Fault = fmt.Sprint("after the recovery: ", w.health())
 		}

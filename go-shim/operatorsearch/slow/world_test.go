@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/internal/storageinfo"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -50,7 +51,6 @@ type world struct {
 
 	servers [newcomer + 1]atomic.Pointer[server]
 	durable [newcomer + 1]atomic.Uint64 // the index of a DurableFSM
-	wasFull [newcomer + 1]atomic.Bool   // the log has been at its limit
 }
 
 // server is one run of a node, and its state machine.
@@ -183,23 +183,7 @@ func (w *world) write(count, size int, interval time.Duration) {
 		if node := w.leader(); node != nil {
 			_, _, _ = node.Start(command(size))
 		}
-		w.noteFullLogs()
 	}
-}
-
-func (w *world) noteFullLogs() {
-	for host := range w.servers {
-		s := w.servers[host].Load()
-		if s != nil && s.State().StateBytes >= 4*snapshotBytes+backlogBytes && errors.Is(s.Health(), raft.ErrOverloaded) {
-			w.wasFull[host].Store(true)
-		}
-	}
-}
-
-// wasHeld reports whether the log limit may have delayed a call: on a server that it needs, or on a majority.
-func (w *world) wasHeld(c call) bool {
-	full := slices.DeleteFunc([]uint64{leader, follower, bystander, newcomer}, func(host uint64) bool { return !w.wasFull[host].Load() })
-	return len(full) > 1 || len(full) == 1 && slices.Contains(c.needs, full[0])
 }
 
 // delay is a call of a part. If that part is slow, it returns late by the cell's time since a moment.
@@ -267,3 +251,7 @@ func (l slowLog) Save(change *raft.Change) error {
 	}
 	return l.Storage.Save(change)
 }
+
+// StorageInfo implements storageinfo.Described. The cache keeps its default size, because a scaled one would hold a
+// single command.
+func (l slowLog) StorageInfo() storageinfo.Info { return storageinfo.Of(l.Storage) }
