@@ -9,17 +9,14 @@ LABRUN := $(TARGET)/labrun
 
 # $(call quote,TEXT) is TEXT as one word of the shell. A path is never passed to a function of make that splits words.
 quote = '$(subst ','\'',$(1))'
-# $(call typed,NAME) is a variable with each $ as the user typed it, unless it has a reference: $(HOME) is for make,
-# and $$HOME for the shell.
+# $(call for_make,NAME) is a variable with each $ as the user typed it, unless it has a reference such as $(HOME).
 open := (
 for_make = $(if $(findstring $$$(open),$(value $(1)))$(findstring $${,$(value $(1))),$($(1)),$(value $(1)))
-# Before version 4.4, make passes the variables of its command line to recipes, but not to $(shell).
-given = $(foreach name,$(.VARIABLES),$(if $(filter command,$(origin $(name))),$(call quote,$(name)=$($(name)))))
-typed = $(if $(findstring $$$$,$(value $(1))),$(shell env $(given) $(SHELL) -c $(call quote,printf %s "$($(1))")),$(call for_make,$(1)))
+reject_shell = $(if $(findstring $$$$,$(value $(1))),$(error $(1) contains $$$$: let your shell expand the path, or write $$(NAME) for a variable))
 # zsh and fish pass on the ~ of PREFIX=~/bin. The mark anchors the substitution.
 home = $(subst <start>,,$(subst <start>~/,$(value HOME)/,<start>$(1)))
 # $(call path,NAME) is the path in a variable.
-path = $(call home,$(call typed,$(1)))
+path = $(call reject_shell,$(1))$(call home,$(call for_make,$(1)))
 absolute = $(if $(filter /%,$(firstword $(call path,$(1)))),,$(CURDIR)/)$(call path,$(1))
 # $(call option,FLAG,NAME) is a flag with the path in a variable, or nothing if that is empty.
 option = $(if $(value $(2)),$(1) $(call quote,$(call path,$(2))))
@@ -83,7 +80,7 @@ serve: shimlib ## run three durable servers that speak the Redis protocol, until
 	  $(GO) -C go-shim/pontoon-kv build -v -o $(call in_target,pontoon-kv) .
 	@exec $(call in_target,pontoon-kv) demo $(call in_target,serve)
 
-dist: build ## build a release in target/dist: Go modules, the C library, programs (VERSION=v0.1.0 PLATFORMS="linux-arm64 darwin-arm64")
+dist: build ## build a release in target/dist: Go modules, the C library, programs (VERSION=v0.2.0 PLATFORMS="linux-arm64 darwin-arm64")
 	@labtests/runner/internal/dist/dist.sh $(call in_target,dist) "$(VERSION)" $(PLATFORMS)
 
 release: ## tag VERSION on a commit that adds the libraries, so that Go modules need no Rust (PLATFORMS as for dist)

@@ -95,7 +95,6 @@ func TestMakeParameters(t *testing.T) {
 		{"compare", "LAB=/a checkout", `-lab '/a checkout'`},
 		{"test-2A", `LAB=/Jo's  "$5",[a]*`, `-lab '/Jo'\''s  "$5",[a]*'`},
 		{"test-2A", "LAB=$(HOME)/lab", "-lab '" + os.Getenv("HOME") + "/lab'"},
-		{"test-2A", "LAB=$$HOME/lab", "-lab '" + os.Getenv("HOME") + "/lab'"},
 		{"install", "PREFIX=~/a  ~/b%", "'" + os.Getenv("HOME") + "/a  ~/b%'"},
 		{"bench-service", "PROFILE=a b", "-cpuprofile '" + root(t) + "/a b'"},
 		{"dist", "PLATFORMS=linux-arm64 darwin-arm64", `" linux-arm64 darwin-arm64`},
@@ -111,11 +110,13 @@ func TestMakeParameters(t *testing.T) {
 	}
 }
 
-func TestShellInAPathSeesTheVariablesOfMake(t *testing.T) {
-	dry := exec.Command("make", "-C", root(t), "-n", "test-2A", "UID=1000", "CENTURY=20", "YEAR=$(CENTURY)20", "LAB=/labs/$$YEAR")
-	dry.Env = append(os.Environ(), "MAKEFLAGS=")
-	if words, err := dry.CombinedOutput(); err != nil || !strings.Contains(string(words), "-lab '/labs/2020'") {
-		t.Errorf("%v\n%s", err, words)
+func TestPathForTheShellIsRejected(t *testing.T) {
+	for target, name := range map[string]string{"test-2A": "LAB", "install": "BINDIR"} {
+		dry := exec.Command("make", "-C", root(t), "-n", target, name+"=$$HOME/x")
+		dry.Env = append(os.Environ(), "MAKEFLAGS=")
+		if words, err := dry.CombinedOutput(); err == nil || !strings.Contains(string(words), name+" contains $$: let your shell expand") {
+			t.Errorf("make %s: %v\n%s", target, err, words)
+		}
 	}
 }
 
