@@ -23,16 +23,10 @@ import (
 	"pontoon.dev/go-shim/trace/lines"
 )
 
-// Run runs the scenarios that the environment variable [rig.ScenariosEnv] lists. If it lists
-// exactly one, Run also prints that scenario's steps, and records its failure in the trace.
+// RunLab runs the scenarios that the environment variable [rig.ScenariosEnv] lists. If it lists
+// exactly one, RunLab also prints that scenario's steps, and records its failure in the trace.
 //
-// The last three arguments become the Make, Year and CondInstall fields of a [rig.Lab]. The
-// argument impl names the Raft implementation in the trace.
-func Run(t *testing.T, impl string, constructor any, year int, condInstall bool) {
-	RunLab(t, impl, rig.Lab{Make: constructor, Year: year, CondInstall: condInstall})
-}
-
-// RunLab is [Run] for a lab that is described in full, apart from its NewProcess.
+// The argument impl names the Raft implementation in the trace. RunLab sets lab.NewProcess itself.
 func RunLab(t *testing.T, impl string, lab rig.Lab) {
 	if lab.Year >= 2026 {
 		lab.NewProcess = simulateProcesses()

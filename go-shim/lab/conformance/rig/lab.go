@@ -109,7 +109,7 @@ func pointsToStruct(t reflect.Type) bool {
 	return t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct
 }
 
-// argumentsByType is for the callers that give no [Lab.Arguments], such as labrun before release 0.1.10.
+// argumentsByType infers the arguments from Make's parameter types. It is for a lab without [Lab.Arguments].
 func argumentsByType(function reflect.Type) (arguments []Argument) {
 	roles := map[reflect.Kind]string{reflect.Slice: peersRole, reflect.Pointer: persisterRole, reflect.Chan: applyChRole}
 	for i := range requiredParameters(function) {

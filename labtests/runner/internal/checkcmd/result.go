@@ -78,7 +78,6 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 	r := &result{scenario: scenario, run: run, seed: run.Seed}
 	started, ended := false, false
 	for _, record := range journal {
-		record.Facts = cmp.Or(record.Facts, &rig.Facts{Brief: record.Text}) // the scenarios may be older than labrun
 		switch record.Kind {
 		case rig.Unusable:
 			r.unusable, ended = record.Text, true

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -79,39 +80,53 @@ func TestDamagedArchive(t *testing.T) {
 	}
 }
 
-func TestOlderCheckoutUsesTheBundledScenarios(t *testing.T) {
+func TestOlderCheckoutIsRejectedIfNamedAndIgnoredIfFound(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	t.Setenv("HOME", t.TempDir())
-	defer func(old []byte) { archive = old }(archive)
-	archive = archiveOf(t, "text", "go-shim/go.mod")
-	bundled, err := unpacked(archive)
-	if err != nil {
-		t.Fatal(err)
-	}
+	t.Setenv("PONTOON_ROOT", "")
 	current, err := Find("")
 	if err != nil {
 		t.Fatal(err)
 	}
-	withFile := func(text, name string) string {
-		dir, err := unpacked(archiveOf(t, text, name))
+	checkoutOf := func(packed []byte) string {
+		dir, err := unpacked(packed)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return dir
 	}
+	modules := []string{"go-shim/go.mod", "labtests/src/go.mod"}
+	defer func(old []byte) { archive = old }(archive)
+	archive = archiveOf(t, "text", modules...)
+	bundled, otherBundle := checkoutOf(archive), checkoutOf(archiveOf(t, "another labrun's", modules...))
 	release := func(number string) string {
-		return withFile("[workspace.package]\nversion = \""+number+"\"\nrust-version = \"1.80\"\n", "Cargo.toml")
+		manifest := "[workspace.package]\nversion = \"" + number + "\"\nrust-version = \"1.80\"\n"
+		return checkoutOf(archiveOf(t, manifest, append(modules, "Cargo.toml")...))
 	}
 	for root, isOlder := range map[string]bool{
 		current: false, bundled: false, release(cli.Release): false, release("0.100.0"): false,
-		release("0.1.9"): true, release("0.1.0"): true, withFile("another labrun's", "go-shim/go.mod"): true,
+		release("0.1.15"): true, release("0.1.0"): true, otherBundle: true,
 	} {
-		want := root
-		if isOlder {
-			want = bundled
+		checkNamed := func(given string) {
+			got, err := Files(given)
+			if isOlder && (err == nil || !strings.Contains(err.Error(), "run its own target/labrun")) {
+				t.Errorf("%s is not rejected: %s, %v", root, got, err)
+			}
+			if !isOlder && (err != nil || got != root) {
+				t.Errorf("%s: got %s, %v", root, got, err)
+			}
 		}
-		if got, err := WithScenarios(root); err != nil || got != want || IsOlder(root) != isOlder {
-			t.Errorf("%s: got %s, %v, want %s", root, got, err, want)
+		checkNamed(root)
+		t.Setenv("PONTOON_ROOT", root)
+		checkNamed("")
+
+		t.Setenv("PONTOON_ROOT", "")
+		t.Chdir(filepath.Join(root, "labtests", "src"))
+		want, wantIgnored := root, ""
+		if isOlder {
+			want, wantIgnored = bundled, root
+		}
+		if got, ignored, err := choose(""); err != nil || got != want || ignored != wantIgnored {
+			t.Errorf("below %s: got %s, %q, %v, want %s", root, got, ignored, err, want)
 		}
 	}
 }

@@ -17,23 +17,43 @@ import (
 // errNone means that no checkout was named or found.
 var errNone = errors.New("no Pontoon checkout (with go-shim and labtests in it) above the working directory: set -root or PONTOON_ROOT to one")
 
-// Files returns the real path of a directory with go-shim and labtests in it: the
-// Pontoon checkout that Find finds, else the copy that is bundled with labrun.
+// Files returns the real path of a directory with go-shim and labtests in it: the Pontoon checkout
+// that Find finds, else the copy that is bundled with labrun. A checkout of an older release is an
+// error if the user named it. If it was only found, Files says so and returns the bundled copy.
 func Files(given string) (string, error) {
-	root, err := Find(given)
-	if errors.Is(err, errNone) && len(archive) > 0 {
-		return unpacked(archive)
+	root, older, err := choose(given)
+	if older != "" {
+		fmt.Fprintf(os.Stderr, "labrun: using its own copy of Pontoon, because %s is an older release\n", older)
 	}
 	return root, err
 }
 
-// WithScenarios returns root, unless it is of an older release, which may lack some of this labrun's scenarios,
-// or parts of its virtual clock. It then returns the copy that is bundled with labrun, if there is one.
-func WithScenarios(root string) (string, error) {
-	if IsOlder(root) && len(archive) > 0 {
-		return unpacked(archive)
+// Documents returns the directory with docs in it, or "" if there is none. It prints nothing.
+func Documents() string {
+	root, _, _ := choose("")
+	return root
+}
+
+// choose returns the result of Files, and the older checkout that it has ignored, if any.
+func choose(given string) (root, older string, err error) {
+	root, err = Find(given)
+	isNamed := given != "" || os.Getenv("PONTOON_ROOT") != ""
+	switch {
+	case err == nil && !IsOlder(root):
+		return root, "", nil
+	case !isNamed && len(archive) > 0:
+		own, err := unpacked(archive)
+		return own, root, err
+	case err != nil:
+		return "", "", err
+	default:
+		return "", "", OlderError(root)
 	}
-	return root, nil
+}
+
+// OlderError returns the error for a checkout for which [IsOlder] is true.
+func OlderError(root string) error {
+	return fmt.Errorf("%s is an older release of Pontoon than this labrun (%s): update it, or run its own target/labrun", root, cli.Release)
 }
 
 // workspaceVersion matches the release number in Pontoon's Cargo.toml.

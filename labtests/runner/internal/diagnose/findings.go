@@ -26,10 +26,7 @@ func Findings(t *trace.Trace, o explain.Options) []explain.Finding {
 }
 
 // documents is the directory that docs is in, if this machine has one.
-var documents = sync.OnceValue(func() string {
-	root, _ := checkout.Files("")
-	return root
-})
+var documents = sync.OnceValue(checkout.Documents)
 
 // WritePage writes an HTML page of t to a file.
 func WritePage(path string, t *trace.Trace, found []explain.Finding, title string) error {

@@ -103,18 +103,10 @@ func pagesIn(root string) (map[string]string, error) {
 	dir := filepath.Join(root, "docs", "guide")
 	entries, err := os.ReadDir(dir)
 	pages := map[string]string{}
-	if older := filepath.Join(root, "docs", "membership.md"); isFile(older) { // in a checkout before 0.1.10
-		pages["membership"] = older
-	}
 	for _, entry := range entries {
 		if name, isPage := strings.CutSuffix(entry.Name(), ".md"); isPage {
 			pages[name] = filepath.Join(dir, entry.Name())
 		}
 	}
 	return pages, err
-}
-
-func isFile(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }

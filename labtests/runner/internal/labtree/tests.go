@@ -177,7 +177,7 @@ func (t *Tree) Select(part, run string) (Selection, error) {
 	for _, test := range t.Tests {
 		switch {
 		case !match.MatchString(test.Name):
-		case t.inPart(test, part), part == "all" && wantsOthers && !t.isSelfTest(test):
+		case t.inPart(test, part), part == "all" && wantsOthers:
 			sel.Names = append(sel.Names, test.Name)
 		case t.isOutsideParts(test):
 			sel.LeftOut = append(sel.LeftOut, test.Name)
@@ -212,12 +212,6 @@ func (t *Tree) inPart(test Test, part string) bool {
 }
 
 func (t *Tree) isOutsideParts(test Test) bool { return len(test.Part) != 2 || test.Part[0] != t.Digit }
-
-// isSelfTest reports whether a test is about the harness of the bundled labs, which cannot run in virtual time.
-// Copies from older releases have these tests without a build tag.
-func (t *Tree) isSelfTest(test Test) bool {
-	return test.Part == "" && strings.HasPrefix(test.Name, "TestHarness") && isDir(filepath.Join(t.Src, "selftest"))
-}
 
 func (t *Tree) names() string {
 	var names []string

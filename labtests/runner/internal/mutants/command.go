@@ -68,6 +68,9 @@ func Command(ctx context.Context, args []string) error {
 	if o.root, err = checkout.Find(o.root); err != nil {
 		return err
 	}
+	if checkout.IsOlder(o.root) {
+		return checkout.OlderError(o.root)
+	}
 	all, err := List(o.root)
 	if err != nil {
 		return err

@@ -85,15 +85,8 @@ func (subject *Subject) Compile(ctx context.Context) (b *Binary, err error) {
 			_ = os.RemoveAll(work)
 		}
 	}()
-	root, err := subject.options.scenarioRoot(subject.root)
-	if err != nil {
-		return nil, err
-	}
-	if root != subject.root {
-		fmt.Fprintf(os.Stderr, "labrun: the scenarios use labrun's own copy of Pontoon, because %s is an older release\n", subject.root)
-	}
 	s := &session{options: subject.options, work: work}
-	if err := s.begin(ctx, root, subject.Tree); err != nil {
+	if err := s.begin(ctx, subject.root, subject.Tree); err != nil {
 		return nil, err
 	}
 	for _, notice := range subject.Tree.UnknownArguments() {
@@ -107,15 +100,6 @@ func (subject *Subject) Compile(ctx context.Context) (b *Binary, err error) {
 	b.Program, err = s.compileScenarios(ctx, b, subject.Tree)
 	b.Package, b.GoRoot = s.pkg, cmp.Or(s.goRoot, gotool.Root(s.goPath))
 	return b, err
-}
-
-// scenarioRoot returns the files of Pontoon with which the scenarios are compiled.
-func (o *options) scenarioRoot(root string) (string, error) {
-	current, err := checkout.WithScenarios(root)
-	if err == nil && current != root && o.cargoFeature != "" {
-		return "", fmt.Errorf("-cargo-feature: %s is an older release than this labrun: use its own target/labrun", root)
-	}
-	return current, err
 }
 
 // compileScenarios leaves out what does not build with the checkout, and says so.

@@ -70,11 +70,7 @@ func (s *session) compileExperiment(ctx context.Context) (*Binary, error) {
 	if err := os.Mkdir(other.work, 0o777); err != nil {
 		return nil, err
 	}
-	root, err := o.scenarioRoot(filepath.Dir(s.base.Shim))
-	if err != nil {
-		return nil, err
-	}
-	if err := other.begin(ctx, root, s.tree); err != nil {
+	if err := other.begin(ctx, filepath.Dir(s.base.Shim), s.tree); err != nil {
 		return nil, err
 	}
 	other.oneProcess = s.tree.Processes()
@@ -86,6 +82,7 @@ func (s *session) compileExperiment(ctx context.Context) (*Binary, error) {
 	if !sameRuntime && other.isRuntimeStale(ctx) {
 		return nil, errors.New("its first build takes up to a minute")
 	}
+	var err error
 	b.Program, err = other.compile(ctx)
 	b.Package, b.GoRoot = other.pkg, other.goRoot
 	return b, err

@@ -142,7 +142,7 @@ func (r Raft) adapter(tree *labtree.Tree, wishes []wish) (string, error) {
 }
 
 func (r Raft) adapterOf(s shape, tree *labtree.Tree, wishes []wish) (string, error) {
-	s.PersisterCopies = s.PersisterCopies && !r.onDisk && !r.oldShim
+	s.PersisterCopies = s.PersisterCopies && !r.onDisk
 	s.Lab, s.Plugin = strconv.Quote(r.lab()), r.plugin
 	if r.lab() != labPackage {
 		s.Lab = "lab " + s.Lab

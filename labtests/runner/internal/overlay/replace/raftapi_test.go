@@ -52,6 +52,7 @@ func TestAddedMethodWorksHoweverItsTypesAreSpelled(t *testing.T) {
 		"CurrentTerm() other.Term":                      "CurrentTerm() int { term, _ :=",
 		"CurrentTerm() (t (int))":                       "CurrentTerm() int { term, _ :=",
 		"CondInstallSnapshot(_, _ int, b []uint8) bool": "{ return rf.node().CondInstallSnapshot(",
+		"SnapshotIndex() int":                           "node().SnapshotIndex()",
 		"CurrentTerm() uint64":                          "CurrentTerm() uint64 { panic(",
 	} {
 		testlab.Put(t, filepath.Join(tree.Src, "raftapi", "raftapi.go"), "package raftapi\ntype Raft interface {"+added+"}")
@@ -59,21 +60,6 @@ func TestAddedMethodWorksHoweverItsTypesAreSpelled(t *testing.T) {
 		text, err := Raft{}.adapter(tree, []wish{{name: name, called: true}})
 		if err != nil || !strings.Contains(strings.Join(strings.Fields(text), " "), want) {
 			t.Errorf("%s: %v, want %s", added, err, want)
-		}
-	}
-}
-
-func TestAdapterCallsSnapshotIndexOnlyIfTheShimHasIt(t *testing.T) {
-	tree, older := testlab.Write(t, 2025, false), t.TempDir()
-	testlab.Put(t, filepath.Join(tree.Src, "raftapi", "raftapi.go"), "package raftapi\ntype Raft interface { SnapshotIndex() int }")
-	if err := os.Mkdir(filepath.Join(older, "lab"), 0o777); err != nil {
-		t.Fatal(err)
-	}
-	testlab.Put(t, filepath.Join(older, "lab", "api.go"), "package lab\ntype ApplyMsg struct { SnapshotIndex int }")
-	for shim, want := range map[string]bool{older: false, "../../../../../go-shim": true} {
-		text, err := Raft{}.ForShim(shim).adapter(tree, nil)
-		if err != nil || strings.Contains(text, "node().SnapshotIndex()") != want {
-			t.Errorf("%s: %v, want %v in\n%s", shim, err, want, text)
 		}
 	}
 }

@@ -32,9 +32,6 @@ func (m member) ofPontoon() member { m.pontoon = true; return m }
 
 // provides reports whether r has what a member needs.
 func (r Raft) provides(m member) bool {
-	if r.lacksSnapshotIndex && m.names == snapshotIndex.names {
-		return false
-	}
 	return !m.pontoon || r.IsPontoon()
 }
 
