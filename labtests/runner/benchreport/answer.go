@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // The keys of values that only labrun's probe reports.
@@ -117,7 +119,7 @@ func (q question) words(other string, ratio quotient) string {
 func (d *Document) conditions(other, commands int) string {
 	var all []string
 	if commands > 0 {
-		all = append(all, "first "+plural(commands, "command"))
+		all = append(all, "first "+english.Plural(commands, "command", ""))
 	}
 	if slices.Contains(d.Moved, other) {
 		all = append(all, otherNetwork)

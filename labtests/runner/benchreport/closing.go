@@ -5,6 +5,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // closing ends a summary with one line for each workload, and then says how the user's own Rafts compare.
@@ -106,7 +108,7 @@ func (r Row) advantage(other int, name string, f Figure, isSameNetwork bool) str
 	}
 	var remarks []string
 	if commands > 0 {
-		remarks = append(remarks, "first "+plural(commands, "command"))
+		remarks = append(remarks, "first "+english.Plural(commands, "command", ""))
 	}
 	if q.isSingle {
 		remarks = append(remarks, "one run")
@@ -120,13 +122,6 @@ func (r Row) advantage(other int, name string, f Figure, isSameNetwork bool) str
 		return factor(q.value) + "× " + name
 	}
 	return fmt.Sprintf("%s× %s (%s)", factor(q.value), name, strings.Join(remarks, ", "))
-}
-
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return number(float64(n)) + " " + noun + "s"
 }
 
 // whyNoRatio says why the cell cannot be compared even on equal work. It is empty if it can.

@@ -5,6 +5,8 @@ import (
 	"io"
 	"math"
 	"strings"
+
+	"pontoon.dev/labrun/internal/layout"
 )
 
 // Standing is how often the first implementation was better and worse in a
@@ -113,6 +115,6 @@ func (d *Document) standing(w io.Writer) {
 	}
 	if len(lines) > 0 {
 		fmt.Fprintf(w, "\n%s against the best of the others\n", d.Implementations[0].Name)
-		align(w, lines, 4)
+		layout.Table(w, lines, 4)
 	}
 }

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"pontoon.dev/labrun/internal/layout"
 )
 
 const (
@@ -112,7 +115,7 @@ func (d *Document) rowTable(r Row, figures []Figure) string {
 		lines = append(lines, line)
 	}
 	var table strings.Builder
-	align(&table, lines, 1)
+	layout.Table(&table, lines, 1)
 	return table.String()
 }
 
@@ -184,25 +187,13 @@ func widest(text string) int {
 	return width
 }
 
+// fullLine matches as much of a word as fits a line with the deepest indentation.
+var fullLine = regexp.MustCompile(fmt.Sprintf(`\S{%d}`, summaryWidth-4))
+
 // wrap writes a paragraph, unless it is empty. The lines after the first are indented by two more spaces.
 func wrap(w io.Writer, indent, text string) {
-	rest := []rune(strings.Join(strings.Fields(text), " "))
-	for prefix := indent; len(rest) > 0; prefix = indent + "  " {
-		end := lineEnd(rest, summaryWidth-len(prefix))
-		fmt.Fprintln(w, prefix+string(rest[:end]))
-		rest = []rune(strings.TrimLeft(string(rest[end:]), " "))
+	if strings.TrimSpace(text) != "" {
+		text = fullLine.ReplaceAllString(text, "$0 ")
+		fmt.Fprintln(w, strings.Join(layout.Wrap(text, indent, indent+"  ", summaryWidth), "\n"))
 	}
-}
-
-// lineEnd returns where to break a text: at the last space that fits, or else inside the first word.
-func lineEnd(text []rune, width int) int {
-	if len(text) <= width {
-		return len(text)
-	}
-	for end := width; end > 0; end-- {
-		if text[end] == ' ' {
-			return end
-		}
-	}
-	return width
 }

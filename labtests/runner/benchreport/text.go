@@ -6,7 +6,8 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"unicode/utf8"
+
+	"pontoon.dev/labrun/internal/layout"
 )
 
 // Text writes the tables for a terminal.
@@ -131,7 +132,7 @@ func (d *Document) table(w io.Writer, s Section) {
 			name = ""
 		}
 	}
-	align(w, lines, 2)
+	layout.Table(w, lines, 2)
 }
 
 func (f Figure) label() string {
@@ -171,31 +172,6 @@ func factor(x float64) string {
 		return fmt.Sprintf("%.3f", x)
 	default:
 		return fmt.Sprintf("%.2f", x)
-	}
-}
-
-// align writes columns, the first few to the left.
-func align(w io.Writer, lines [][]string, left int) {
-	var widths []int
-	for _, line := range lines {
-		for i, cell := range line {
-			if i == len(widths) {
-				widths = append(widths, 0)
-			}
-			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
-		}
-	}
-	for _, line := range lines {
-		text := ""
-		for i, cell := range line {
-			pad := strings.Repeat(" ", widths[i]-utf8.RuneCountInString(cell))
-			if i < left {
-				text += cell + pad + "  "
-			} else {
-				text += pad + cell + "  "
-			}
-		}
-		fmt.Fprintln(w, strings.TrimRight(text, " "))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"pontoon.dev/labrun/internal/explain/phrase"
 	"pontoon.dev/labrun/internal/gotool"
+	"pontoon.dev/labrun/internal/layout"
 )
 
 const (
@@ -30,12 +31,12 @@ func (e *experiment) summary() string {
 	if missing < 0 && faults == 0 {
 		missing = unchecked
 	}
-	extent := fmt.Sprintf("%d of %s", e.tested, plural(e.planned, "scenario"))
+	extent := fmt.Sprintf("%d of %s", e.tested, layout.Count(e.planned, "scenario"))
 	switch {
 	case missing >= 0:
 		return fmt.Sprintf(prefix+"left out %s, because %s.", e.parts[missing].Part, e.parts[missing].Reason)
 	case faults > 0:
-		return prefix + "has " + plural(faults, "finding") +
+		return prefix + "has " + layout.Count(faults, "finding") +
 			", which need not be the cause. The full report has the steps."
 	case e.cutShort && e.tested == 0:
 		return prefix + "reached its time limit here before any scenario had a result."
@@ -44,7 +45,7 @@ func (e *experiment) summary() string {
 	case e.tested < e.planned:
 		return prefix + "has no finding in " + extent + ". The others did not reach their set-up."
 	}
-	return prefix + "has no finding in " + plural(e.planned, "scenario") + "."
+	return prefix + "has no finding in " + layout.Count(e.planned, "scenario") + "."
 }
 
 // shown returns the findings for the screen.
@@ -108,9 +109,7 @@ func (f *Finding) briefHeading() string {
 }
 
 func wrapped(prefix, text string) []string {
-	var out strings.Builder
-	wrap(&out, prefix, text)
-	return splitLines(out.String())
+	return layout.Wrap(text, prefix, strings.Repeat(" ", len(prefix)), width)
 }
 
 func splitLines(text string) []string { return strings.Split(strings.TrimRight(text, "\n"), "\n") }

@@ -5,6 +5,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"pontoon.dev/labrun/internal/layout"
 )
 
 // width is the column at which text is wrapped.
@@ -83,7 +85,7 @@ func (report *Report) print(w io.Writer, level verbosity) {
 func (report *Report) printVerdict(w io.Writer) {
 	if n := len(report.Unfinished); n > 0 {
 		first := report.Unfinished[0]
-		wrap(w, "", fmt.Sprintf("%s did not finish, which may hide a finding. The first was %s with seed %d: %s.", plural(n, "run"), first.Scenario, first.Seed, first.Reason))
+		wrap(w, "", fmt.Sprintf("%s did not finish, which may hide a finding. The first was %s with seed %d: %s.", layout.Count(n, "run"), first.Scenario, first.Seed, first.Reason))
 	}
 	report.Schedules.print(w, slices.ContainsFunc(report.Findings, (*Finding).isRandom))
 	var parts []string
@@ -110,7 +112,7 @@ func (report *Report) printVerdict(w io.Writer) {
 		return
 	}
 	found := fmt.Sprintf("%s\t%s: %s, %d advice", verdict, strings.Join(parts, " "),
-		plural(len(report.Findings), "finding"), len(report.Advice))
+		layout.Count(len(report.Findings), "finding"), len(report.Advice))
 	if len(report.Scenarios) == 0 {
 		fmt.Fprintf(w, "%s (%.1fs)\n", found, report.Wall)
 		return
@@ -125,7 +127,7 @@ func (report *Report) printVerdict(w io.Writer) {
 	if n := report.count(notRun); n > 0 {
 		left += fmt.Sprintf(", %d not run", n)
 	}
-	fmt.Fprintf(w, "%s; %d of %s passed, %s (%s, %.1fs)\n", found, report.count(passed), plural(len(report.Scenarios), "scenario"),
+	fmt.Fprintf(w, "%s; %d of %s passed, %s (%s, %.1fs)\n", found, report.count(passed), layout.Count(len(report.Scenarios), "scenario"),
 		left, report.extent(), report.Wall)
 }
 
@@ -133,7 +135,7 @@ func (s ScheduleRecord) print(w io.Writer, haveFinding bool) {
 	if s.Runs == 0 {
 		return
 	}
-	text := fmt.Sprintf("Random schedules: %d of %s showed a fault", s.Failed, plural(s.Runs, "run"))
+	text := fmt.Sprintf("Random schedules: %d of %s showed a fault", s.Failed, layout.Count(s.Runs, "run"))
 	if s.Failed > 0 && !haveFinding {
 		text += ", but gave no new finding"
 	}
@@ -154,9 +156,9 @@ func (report *Report) extent() string {
 		runs += s.Runs
 	}
 	if runs < planned {
-		return fmt.Sprintf("%d of %s", runs, plural(planned, "run"))
+		return fmt.Sprintf("%d of %s", runs, layout.Count(planned, "run"))
 	}
-	return plural(report.Seeds, "seed")
+	return layout.Count(report.Seeds, "seed")
 }
 
 func (f *Finding) print(w io.Writer, heading string) {
@@ -256,20 +258,5 @@ func some(names []string) string {
 
 // wrap prints a text after a prefix, and indents its further lines as far.
 func wrap(w io.Writer, prefix, text string) {
-	line := prefix
-	for i, word := range strings.Fields(text) {
-		if i > 0 && len(line)+len(word) > width {
-			fmt.Fprintln(w, strings.TrimRight(line, " "))
-			line = strings.Repeat(" ", len(prefix))
-		}
-		line += word + " "
-	}
-	fmt.Fprintln(w, strings.TrimRight(line, " "))
-}
-
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	fmt.Fprintln(w, strings.Join(wrapped(prefix, text), "\n"))
 }

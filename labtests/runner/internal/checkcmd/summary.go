@@ -10,6 +10,7 @@ import (
 
 	"pontoon.dev/labrun/internal/explain/phrase"
 	"pontoon.dev/labrun/internal/explain/source"
+	"pontoon.dev/labrun/internal/layout"
 )
 
 // screenLines leaves one line of a standard terminal for the prompt.
@@ -78,7 +79,7 @@ func summaryLines(bugs []*Finding, repeats int, advice []*Finding, room int) []s
 	if len(bugs) > 0 {
 		lines = []string{"Summary. One bug can cause several entries, so fix the first and check again."}
 		if repeats > 0 {
-			lines[0] += fmt.Sprintf(" (%s left out)", plural(repeats, "likely duplicate"))
+			lines[0] += fmt.Sprintf(" (%s left out)", layout.Count(repeats, "likely duplicate"))
 		}
 		lines = append(lines, bugs[0].entry(entryNumber(1), fullForm)...)
 		bugs = bugs[1:]

@@ -1,35 +1,32 @@
 package checkout
 
 import (
-	"archive/tar"
+	"archive/zip"
 	"bytes"
-	"compress/gzip"
+	"encoding/binary"
 	"errors"
+	"hash/crc32"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"testing/fstest"
 
 	"pontoon.dev/labrun/internal/cli"
 )
 
-// archiveOf makes a .tar.gz file of some files with one text.
+// archiveOf makes a zip file of some files with one text.
 func archiveOf(t *testing.T, text string, names ...string) []byte {
 	t.Helper()
 	var packed bytes.Buffer
-	zip := gzip.NewWriter(&packed)
-	files := tar.NewWriter(zip)
-	if err := files.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "empty/", Mode: 0o700}); err != nil {
-		t.Fatal(err)
-	}
+	files := fstest.MapFS{"empty": {Mode: fs.ModeDir}}
 	for _, name := range names {
-		err := files.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: name, Mode: 0o600, Size: int64(len(text))})
-		if _, e := files.Write([]byte(text)); errors.Join(err, e) != nil {
-			t.Fatal(err, e)
-		}
+		files[name] = &fstest.MapFile{Data: []byte(text)}
 	}
-	if err := errors.Join(files.Close(), zip.Close()); err != nil {
+	writer := zip.NewWriter(&packed)
+	if err := errors.Join(writer.AddFS(files), writer.Close()); err != nil {
 		t.Fatal(err)
 	}
 	return packed.Bytes()
@@ -73,9 +70,12 @@ func TestDamagedArchive(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", cache)
 	t.Setenv("HOME", cache)
 	packed := archiveOf(t, "text", "go-shim/go.mod")
-	for range 2 {
-		if dir, err := unpacked(packed[:len(packed)-20]); err == nil {
-			t.Errorf("%s was made of half an archive", dir)
+	truncated, corrupt := packed[:len(packed)-20], bytes.Clone(packed)
+	checksum := binary.LittleEndian.AppendUint32(nil, crc32.ChecksumIEEE([]byte("text")))
+	corrupt[bytes.Index(corrupt, checksum)]++
+	for _, archive := range [][]byte{truncated, corrupt, corrupt} {
+		if dir, err := unpacked(archive); err == nil {
+			t.Errorf("%s was made of a corrupt archive", dir)
 		}
 	}
 }

@@ -4,7 +4,7 @@ package checkout
 
 import _ "embed"
 
-//go:embed archive.tar.gz
+//go:embed archive.zip
 var embedded []byte
 
 func init() { archive = embedded }

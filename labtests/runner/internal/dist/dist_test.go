@@ -1,18 +1,14 @@
 package main
 
 import (
-	"archive/tar"
 	"archive/zip"
 	"bytes"
-	"compress/gzip"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"golang.org/x/mod/modfile"
 
@@ -118,18 +114,14 @@ func TestArchiveHasOnlyItsPlatformsLibraries(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		text, err := gzip.NewReader(bytes.NewReader(packed))
+		files, err := zip.NewReader(bytes.NewReader(packed), int64(len(packed)))
 		if err != nil {
 			t.Fatal(err)
 		}
 		var names, libraries []string
-		for files := tar.NewReader(text); ; {
-			header, err := files.Next()
-			if err == io.EOF {
-				break
-			}
-			if err != nil || !header.ModTime.Equal(time.Unix(0, 0)) {
-				t.Fatalf("%+v, %v", header, err)
+		for _, header := range files.File {
+			if header.Modified.Year() > 1980 { // zip's dates begin then
+				t.Fatalf("%s has the time %v", header.Name, header.Modified)
 			}
 			names = append(names, header.Name)
 			if strings.HasPrefix(header.Name, "libpontoon/") || strings.HasSuffix(header.Name, ".a") {

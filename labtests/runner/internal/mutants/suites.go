@@ -6,14 +6,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"pontoon.dev/labrun/benchreport"
 	"pontoon.dev/labrun/internal/gotool"
 )
 
@@ -153,7 +154,7 @@ func (s *simulator) try(ctx context.Context, mutant string) (Result, error) {
 		tries, seconds = append(tries, float64(n)), append(seconds, cpu)
 	}
 	result.Killed = result.Count > 0
-	result.Tries, result.Seconds = int(median(tries)), median(seconds)
+	result.Tries, result.Seconds = int(math.Round(benchreport.Median(tries))), benchreport.Median(seconds)
 	return result, nil
 }
 
@@ -164,12 +165,4 @@ func (s *simulator) clean(ctx context.Context) (Result, error) {
 		err = fmt.Errorf("the simulator did not run:\n%s", text)
 	}
 	return Result{Seconds: cpu, Killed: strings.Contains(text, "FAILED")}, err
-}
-
-func median(all []float64) float64 {
-	if len(all) == 0 {
-		return 0
-	}
-	slices.Sort(all)
-	return (all[len(all)/2] + all[(len(all)-1)/2]) / 2
 }

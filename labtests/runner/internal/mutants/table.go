@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"pontoon.dev/labrun/benchreport"
 	"pontoon.dev/labrun/internal/gotool"
 )
 
@@ -139,7 +140,10 @@ func (o *options) totals(rows []Row) []string {
 				own++
 			}
 		}
-		line := fmt.Sprintf("%s: %d of %d killed, in %.2f s at the median", headings[name], killed, len(rows), median(seconds))
+		line := fmt.Sprintf("%s: %d of %d killed", headings[name], killed, len(rows))
+		if killed > 0 {
+			line += fmt.Sprintf(", in %.2f s at the median", benchreport.Median(seconds))
+		}
 		if name == "lab" {
 			line += fmt.Sprintf("; our own tests kill %d more", own)
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"pontoon.dev/labrun/internal/layout"
 )
 
 // checkTimeout matches what the course's tests, the bundled tests and package clock print when the
@@ -23,7 +25,7 @@ func (r *Report) CheckTimeouts() int {
 
 // DescribeCheckTimeouts is the phrase for n such runs.
 func DescribeCheckTimeouts(n int) string {
-	return plural(n, "run") + " passed only because the linearizability check timed out"
+	return layout.Count(n, "run") + " passed only because the linearizability check timed out"
 }
 
 // listCheckTimeouts prints how many such runs each test had, if there were any.

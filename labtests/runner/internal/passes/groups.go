@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"pontoon.dev/labrun/internal/layout"
 )
 
 // group is runs of one test that failed alike.
@@ -68,7 +70,7 @@ func (r *Report) failures(text *strings.Builder, explained map[string]string) {
 	}
 	fmt.Fprintf(text, "failures%s:\n", where)
 	for _, g := range groups {
-		fmt.Fprintf(text, "  %s: %s: %q", g.test, plural(len(g.runs), "time"), g.text())
+		fmt.Fprintf(text, "  %s: %s: %q", g.test, layout.Count(len(g.runs), "time"), g.text())
 		var logs []string
 		for _, run := range g.runs {
 			if run.Log != "" {
@@ -116,7 +118,7 @@ func (g *group) findings(text *strings.Builder, explained map[string]string) {
 			explained[run.Cause] = run.Test
 			finding = fmt.Sprintf("%s\n      for more: %s", run.Finding, ExplainCommand(run.Trace))
 		}
-		fmt.Fprintf(text, "    in %s: %s\n", plural(times[run.Cause], "trace"), finding)
+		fmt.Fprintf(text, "    in %s: %s\n", layout.Count(times[run.Cause], "trace"), finding)
 	}
 }
 
@@ -156,7 +158,7 @@ func (r *Report) unnoticed(text *strings.Builder) {
 	if n == 0 {
 		return
 	}
-	fmt.Fprintf(text, "a rule of Raft was broken in %s that passed; the same bug can fail a test in another run:\n", plural(n, "run"))
+	fmt.Fprintf(text, "a rule of Raft was broken in %s that passed; the same bug can fail a test in another run:\n", layout.Count(n, "run"))
 	for _, run := range first(shown, mostUnnoticed) {
 		fmt.Fprintf(text, "  %s, pass %d: %s\n", run.Test, run.Pass, run.Finding)
 		for _, line := range run.FindingLines {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"pontoon.dev/labrun/internal/layout"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -202,7 +203,7 @@ func (r *Run) files(text *strings.Builder, whole bool, omitted int) {
 		contents = append(contents, "full report")
 	}
 	if more := r.Failure.Folded + omitted; more > 0 && !whole {
-		contents = append(contents, plural(more, "more line")+" of output")
+		contents = append(contents, layout.Count(more, "more line")+" of output")
 	}
 	if r.Log != "" {
 		fmt.Fprintf(text, "    labrun: %s in %s\n", cmp.Or(strings.Join(contents, " and "), "full log"), r.Log)

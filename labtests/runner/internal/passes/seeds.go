@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"pontoon.dev/labrun/internal/layout"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -70,7 +71,7 @@ func (r *Report) divergences(text *strings.Builder) {
 			compared++
 		}
 	}
-	fmt.Fprintf(text, "%d of %s repeated exactly\n", compared-len(diverged), plural(compared, "run"))
+	fmt.Fprintf(text, "%d of %s repeated exactly\n", compared-len(diverged), layout.Count(compared, "run"))
 	for _, run := range first(diverged, mostFindings) {
 		fmt.Fprintf(text, "  %s, seed %d: %s\n", run.Test, run.Seed, strings.ReplaceAll(run.Diverged, "\n", "\n    "))
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"pontoon.dev/labrun/internal/layout"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -93,13 +94,13 @@ func (r *Report) table(text *strings.Builder) {
 		}
 	}
 	lines = append(lines, []string{"all", strconv.Itoa(all.Runs), strconv.Itoa(all.Passed), strconv.Itoa(all.Failed)})
-	align(text, lines)
+	layout.Table(text, lines, 1)
 	skipped := ""
 	if all.Skipped > 0 {
 		skipped = fmt.Sprintf(", %d skipped", all.Skipped)
 	}
 	fmt.Fprintf(text, "%s of %s in %s: %d passed, %d failed%s\n",
-		plural(passes, "pass"), plural(len(r.Job.Tests), "test"), short(r.Wall), all.Passed, all.Failed, skipped)
+		layout.Count(passes, "pass"), layout.Count(len(r.Job.Tests), "test"), short(r.Wall), all.Passed, all.Failed, skipped)
 }
 
 func (row *Row) cells(real bool) []string {
@@ -115,31 +116,13 @@ func (row *Row) cells(real bool) []string {
 	return append(cells, known(row.RPCs), known(row.Bytes))
 }
 
-// align prints lines of cells: the first column to the left, all others to the
-// right.
-func align(text *strings.Builder, lines [][]string) {
-	wide := make([]int, len(lines[0]))
-	for _, line := range lines {
-		for i, cell := range line {
-			wide[i] = max(wide[i], len(cell))
-		}
-	}
-	for _, line := range lines {
-		fmt.Fprintf(text, "%-*s", wide[0], line[0])
-		for i, cell := range line[1:] {
-			fmt.Fprintf(text, "  %*s", wide[i+1], cell)
-		}
-		text.WriteByte('\n')
-	}
-}
-
 // machine tells how the machine treated the tests.
 func (r *Report) machine(text *strings.Builder) {
 	jobs := "one run at a time"
 	if r.Job.Jobs > 1 {
 		jobs = fmt.Sprintf("%d runs in parallel", r.Job.Jobs)
 	}
-	fmt.Fprintf(text, "%s, %s; labrun's own timers were late by up to %v\n", plural(r.CPUs, "CPU"), jobs, ms(r.Machine.Worst))
+	fmt.Fprintf(text, "%s, %s; labrun's own timers were late by up to %v\n", layout.Count(r.CPUs, "CPU"), jobs, ms(r.Machine.Worst))
 }
 
 func known(n int) string {
@@ -150,16 +133,6 @@ func known(n int) string {
 }
 
 func first[T any](all []T, n int) []T { return all[:min(n, len(all))] }
-
-func plural(n int, noun string) string {
-	switch {
-	case n == 1:
-		return "1 " + noun
-	case strings.HasSuffix(noun, "ss"):
-		return fmt.Sprintf("%d %ses", n, noun)
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
 
 // short is a duration as one speaks of it.
 func short(d time.Duration) string {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"pontoon.dev/labrun/internal/layout"
 )
 
 // plainEvery is how often progress is told where there is no terminal.
@@ -135,7 +137,7 @@ func (v *view) lines(s state) []string {
 	if s.passes > 1 {
 		noun = "run"
 	}
-	head := fmt.Sprintf("%d of %s done", s.done, plural(s.total, noun))
+	head := fmt.Sprintf("%d of %s done", s.done, layout.Count(s.total, noun))
 	if s.passes > 1 {
 		head += fmt.Sprintf(" (pass %d of %d)", s.pass, s.passes)
 	}
@@ -194,10 +196,10 @@ func (v *view) close(r *Report) {
 		r.machine(&text)
 	}
 	if r.Abandoned > 0 {
-		fmt.Fprintf(&text, "interrupted: %s abandoned, of %d\n", plural(r.Abandoned, "run"), len(r.Runs)+r.Abandoned)
+		fmt.Fprintf(&text, "interrupted: %s abandoned, of %d\n", layout.Count(r.Abandoned, "run"), len(r.Runs)+r.Abandoned)
 	}
 	if r.Skipped > 0 {
-		fmt.Fprintf(&text, "-failfast: %s left out\n", plural(r.Skipped, "run"))
+		fmt.Fprintf(&text, "-failfast: %s left out\n", layout.Count(r.Skipped, "run"))
 	}
 	seconds := r.Wall.Seconds()
 	switch {
@@ -205,7 +207,7 @@ func (v *view) close(r *Report) {
 		fmt.Fprintf(&text, "FAIL\nFAIL\t%s\t%.3fs\nFAIL\n", v.job.Pkg, seconds)
 	case r.Abandoned > 0:
 	case r.Violations() > 0:
-		fmt.Fprintf(&text, "PASS\nok  \t%s\t%.3fs [but %s broke a rule of Raft; -strict makes that a failure]\n", v.job.Pkg, seconds, plural(r.Violations(), "run"))
+		fmt.Fprintf(&text, "PASS\nok  \t%s\t%.3fs [but %s broke a rule of Raft; -strict makes that a failure]\n", v.job.Pkg, seconds, layout.Count(r.Violations(), "run"))
 	default:
 		fmt.Fprintf(&text, "PASS\nok  \t%s\t%.3fs\n", v.job.Pkg, seconds)
 	}

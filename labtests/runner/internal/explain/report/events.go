@@ -12,6 +12,7 @@ import (
 	"pontoon.dev/labrun/internal/explain/finding"
 	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/phrase"
+	"pontoon.dev/labrun/internal/layout"
 )
 
 // events writes the events around f: in two columns if there are two servers.
@@ -57,7 +58,7 @@ func (w *writer) event(e *trace.Event, request *trace.Message, mark string, serv
 		w.line("%s %10s  %s%s", mark, phrase.Clock(e.At), whose, text)
 		return
 	}
-	indent, lines := slices.Index(servers, owner)*(column+2), wrapped(text, column)
+	indent, lines := slices.Index(servers, owner)*(column+2), layout.Wrap(text, "", "", column)
 	w.line("%s %10s  %*s%s", mark, phrase.Clock(e.At), indent, "", strings.Join(lines, "\n"+strings.Repeat(" ", 18+indent)))
 }
 

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
@@ -19,6 +18,7 @@ import (
 	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/phrase"
 	"pontoon.dev/labrun/internal/explain/source"
+	"pontoon.dev/labrun/internal/layout"
 )
 
 // clockFormat is how etcd writes times into its log.
@@ -326,7 +326,7 @@ func (w *writer) section(indent string, section finding.Section) {
 func (w *writer) rows(indent string, rows []string) {
 	for _, row := range rows {
 		indent := indent + row[:len(row)-len(strings.TrimLeft(row, " "))]
-		for i, line := range wrapped(row, wide-len(indent)-4) {
+		for i, line := range layout.Wrap(row, "", "", wide-len(indent)-4) {
 			w.line("%s%s%s", indent, strings.Repeat(" ", 4*min(i, 1)), line)
 		}
 	}
@@ -340,24 +340,9 @@ const (
 
 // wrap writes text with indent before each line.
 func (w *writer) wrap(indent, text string) {
-	for _, line := range wrapped(text, wide-len(indent)) {
+	for _, line := range layout.Wrap(text, "", "", wide-len(indent)) {
 		w.line("%s%s", indent, line)
 	}
-}
-
-func wrapped(text string, width int) []string {
-	var lines []string
-	line := ""
-	for _, word := range strings.Fields(text) {
-		if line != "" && utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) > width {
-			lines, line = append(lines, line), ""
-		}
-		if line != "" {
-			line += " "
-		}
-		line += word
-	}
-	return append(lines, line)
 }
 
 // Unread returns a notice for each reason why rules were not checked in t. The keys
