@@ -143,7 +143,7 @@ func TestLibraryIgnoresCargoTargetDir(t *testing.T) {
 	if err := os.WriteFile(cargo, []byte("#!/bin/sh\necho \"$@\"; exit 1\n"), 0o777); err != nil {
 		t.Fatal(err)
 	}
-	build := exec.Command(filepath.Join(root(t), ".ci", "shimlib"))
+	build := exec.Command(filepath.Join(root(t), "go-shim", "shimlib.sh"))
 	build.Env = append(os.Environ(), "CARGO="+cargo, "CARGO_TARGET_DIR="+t.TempDir())
 	if output, err := build.CombinedOutput(); err == nil || !strings.Contains(string(output), "--target-dir target ") {
 		t.Errorf("%v: %s", err, output)

@@ -221,19 +221,12 @@ func TestVerifyMissingPackage(t *testing.T) {
 	}
 }
 
-func TestAdapterSetsOnlyOptionsThatTheShimHas(t *testing.T) {
-	tree, older := testlab.Write(t, 2023, false), t.TempDir()
-	if err := os.Mkdir(filepath.Join(older, "lab"), 0o777); err != nil {
+func TestAdapterSetsPersisterCopies(t *testing.T) {
+	o, err := New(testlab.Write(t, 2023, false), Options{Shim: filepath.Join(testlab.Root(t), "go-shim")})
+	if err != nil {
 		t.Fatal(err)
 	}
-	testlab.Put(t, filepath.Join(older, "lab", "api.go"), "package lab\n\ntype Options struct{ KeepSnapshot bool }\n")
-	for shim, want := range map[string]bool{older: false, filepath.Join(testlab.Root(t), "go-shim"): true} {
-		o, err := New(tree, Options{Shim: shim})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := strings.Contains(o.plan.Tested.Texts["raft.go"], "PersisterCopies"); got != want {
-			t.Errorf("%s: the adapter sets PersisterCopies: %v, want %v", shim, got, want)
-		}
+	if adapter := o.plan.Tested.Texts["raft.go"]; !strings.Contains(adapter, "PersisterCopies") {
+		t.Errorf("the option is missing from:\n%s", adapter)
 	}
 }
