@@ -206,7 +206,7 @@ func TestLargeState(t *testing.T) {
 	r := &largeRun{T: t, stateBytes: *stateMiB << 20, attempts: map[string]uint64{}, successes: map[string]uint64{}}
 	first := newProcess(r.dir(1))
 	r.counters = importState(t, first.dir, first.peers, r.stateBytes)
-	r.add(first.start(t, 1, "", r.stateBytes))
+	r.add(first.start(t, 1, first.peers, r.stateBytes))
 	r.awaitVoters(1)
 
 	ctx, cancel := context.WithCancel(context.Background())

@@ -12,7 +12,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -33,13 +32,14 @@ func main() {
 	id := flag.Uint64("id", 1, "number of the server; the data is in the directory bolt-NUMBER")
 	flag.StringVar(&config.Address, "raft", "localhost:7001", "address for other servers")
 	flag.StringVar(&config.ClientAddress, "http", "localhost:8001", "address for clients")
-	addPeers := func(list string) error {
-		config.Peers = append(config.Peers, strings.Split(list[strings.Index(list, "=")+1:], ",")...)
-		return nil
-	}
-	flag.Func("peers", "comma-separated -raft addresses of the servers; without peers, an empty server creates a cluster", addPeers)
-	flag.Func("join", "ID=ADDRESS of a member; the same as -peers ADDRESS", addPeers)
+	peers := flag.String("peers", "", "comma-separated -raft addresses of all servers (required)")
 	flag.Parse()
+	if *peers == "" {
+		fmt.Fprintln(os.Stderr, "-peers is needed")
+		flag.Usage()
+		os.Exit(2)
+	}
+	config.Peers = strings.Split(*peers, ",")
 	clients, err := net.Listen("tcp", config.ClientAddress)
 	check(err)
 	config.Dir = fmt.Sprint("bolt-", *id)
@@ -54,11 +54,6 @@ func run(config cluster.Config, clients net.Listener, wrap func(*counters) raft.
 	config.InsecurePlainText = true
 	server, err := cluster.Open(config, wrap(state))
 	check(err)
-	if len(config.Peers) == 0 { // after a lost disk, this can start a second cluster
-		if err := server.Init(context.Background()); !errors.Is(err, cluster.ErrInitialized) {
-			check(err)
-		}
-	}
 
 	http.HandleFunc("POST /cluster/init", func(w http.ResponseWriter, r *http.Request) {
 		reply(w, "initialized", server.Init(r.Context()))

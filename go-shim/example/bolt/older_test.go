@@ -31,24 +31,17 @@ func writeOlderDirectory(t *testing.T, p *process) {
 	}
 }
 
-// The first server has no peers, and each further one names an earlier one, as with -join.
-func TestOlderFlagsAndDirectoriesWork(t *testing.T) {
-	for name, visits := range map[string]int{"empty": 0, "older": 1} {
-		t.Run(name, func(t *testing.T) {
-			first := newProcess(t.TempDir())
-			if visits > 0 {
-				writeOlderDirectory(t, first)
-			}
-			servers := []*process{first.start(t, 1, "", 0)}
-			for id := 2; id <= 3; id++ {
-				servers = append(servers, newProcess(t.TempDir()).start(t, id, servers[id-2].peers, 0))
-			}
-			awaitVoters(t, servers)
-			var got int
-			until(t, "a read", func() bool { return servers[2].call("GET", "/visits", &got) == nil })
-			if got != visits {
-				t.Errorf("the counter is %d, want %d", got, visits)
-			}
-		})
+func TestOlderDirectoryOpensAndGainsMembers(t *testing.T) {
+	servers := []*process{newProcess(t.TempDir()), newProcess(t.TempDir()), newProcess(t.TempDir())}
+	writeOlderDirectory(t, servers[0])
+	for i, p := range servers {
+		p.start(t, i+1, servers[0].peers+" "+servers[1].peers+" "+servers[2].peers, 0)
 	}
+	awaitVoters(t, servers)
+	var visits int
+	until(t, "a read", func() bool { return servers[2].call("GET", "/visits", &visits) == nil })
+	if visits != 1 {
+		t.Errorf("the counter is %d, want 1", visits)
+	}
+	until(t, "a write", func() bool { return servers[2].call("POST", "/visits", &visits) == nil })
 }
