@@ -86,6 +86,11 @@ func startCluster(ctx context.Context, s *system, shape shape, work string) (c *
 			return c, err
 		}
 	}
+	if s.initialize != nil {
+		if err := s.initialize(ctx, c); err != nil {
+			return c, err
+		}
+	}
 	_, err = c.leaders(ctx)
 	return c, err
 }
