@@ -49,9 +49,8 @@ type Config struct {
 	Configure func(*raft.Config, *transport.Options)
 
 	// Learner makes this server a read replica. It serves reads and forwards proposals, but never asks for
-	// a vote, so no majority depends on it. It can join only under a leader of release 0.1.9 or later, and
-	// waits for one. With an empty directory at a voter's address it replaces that voter, which leaves the
-	// cluster with one voter fewer.
+	// a vote, so no majority depends on it. With an empty directory at a voter's address it replaces that
+	// voter, which leaves the cluster with one voter fewer.
 	//
 	// Init on such a server returns raft.ErrConfig. So does Open if the directory belongs to a voter, as
 	// after Restore or Recover. To make a replica a voter, open it without the option and call AddServer.
@@ -80,7 +79,7 @@ func (c *Config) settings() (node raft.Config, network transport.Options, err er
 			raft.ErrConfig, network.Address)
 	}
 	if network.Address != c.Address {
-		// The peers probably listen alike, and then wait to be reached even if they run an earlier release.
+		// The peers probably listen alike, and then wait to be reached.
 		network.DialSourceAddress = true
 	}
 	node.Logger = cmp.Or(node.Logger, slog.Default())

@@ -64,7 +64,7 @@ func (c *Config) inspect() (hook.StorageInfo, error) {
 // adviseOnAddress returns the steps for a directory whose stored address is not the configured one.
 func adviseOnAddress(stored string, isOnlyVoter bool) string {
 	const recoverOne = "stop all servers, recover only the directory with the latest entry, and start the others with empty directories"
-	isUsable := checkAddress(stored) == nil // an earlier release could store a wildcard
+	isUsable := checkAddress(stored) == nil // a stored address can be a wildcard
 	switch {
 	case !isUsable && isOnlyVoter:
 		return "no server can have the stored address, so recover the directory first"

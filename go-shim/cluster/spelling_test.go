@@ -99,7 +99,7 @@ func TestOldDiskEndsAReplacementUnderAnotherSpelling(t *testing.T) {
 	})
 }
 
-// A leader of 0.1.3 admits a disk under another spelling, and keeps the old member.
+// A stored membership can have a second member at the same socket, under another spelling.
 func TestLeaderWarnsOfAMemberAtAnotherMembersSocket(t *testing.T) {
 	run(t, "abc", func(s *site) {
 		var log bytes.Buffer

@@ -24,10 +24,6 @@ var errInProgress = errors.New("the leader waits until the members have caught u
 // awaitChange starts the task for a request unless it is running, and waits briefly for its result.
 func (s *Server) awaitChange(ctx context.Context, req request) error {
 	t := s.renewTask(req)
-	wait := s.timeouts.reply
-	if req.Remove != 0 {
-		wait = s.timeouts.absence // a server of 0.1.3 does not repeat that request
-	}
 	select {
 	case <-t.done:
 		t.cancel()
@@ -35,7 +31,7 @@ func (s *Server) awaitChange(ctx context.Context, req request) error {
 	case <-ctx.Done():
 		t.cancel()
 		return ctx.Err()
-	case <-time.After(wait):
+	case <-time.After(s.timeouts.reply):
 		return cmp.Or(s.checkLeader(), errInProgress)
 	}
 }

@@ -17,7 +17,7 @@ import (
 const backupFixture = "testdata/format1.backup"
 
 func runRestore(backup []byte, dir string) (string, error) {
-	return run(os.Args[0], backup, "restore", "-id", "1", "-address", "127.0.0.1:1,127.0.0.1:2", "-", dir)
+	return run(os.Args[0], backup, "restore", "-", dir)
 }
 
 func readFixture(t *testing.T) []byte {
@@ -84,12 +84,12 @@ func TestInterruptedRestoreIsRejected(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "restore.part"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	at := free(t) + "," + free(t)
+	listen := free(t)
 	for _, args := range [][]string{
 		{"check", dir},
 		{"recover", dir},
-		{"restore", "-id", "1", "-address", at, backupFixture, dir},
-		{"-id", "1", "-data", dir, "-insecure", "-listen", strings.Split(at, ",")[0], "-clients", strings.Split(at, ",")[1], "-found", "1=" + at},
+		{"restore", backupFixture, dir},
+		{"-data", dir, "-insecure", "-listen", listen, "-clients", free(t), "-peers", listen},
 	} {
 		output, err := run(os.Args[0], nil, args...)
 		if left, _ := os.ReadDir(dir); err == nil || !strings.Contains(output, "was interrupted") || len(left) != 1 {

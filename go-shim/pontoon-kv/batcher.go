@@ -40,20 +40,22 @@ type round struct {
 	clients int
 	before  <-chan struct{} // closed when the round before is over; nil if it was
 	done    chan struct{}   // closed when replies and err are set
-	replies []reply         // fewer than commands if the others were not executed
+	replies []reply         // one for each command, or none
 	err     error
 }
 
-// execute returns the replies to a client's commands. There may be fewer, or none: then the
-// other commands have not been executed.
+// execute returns the replies to a client's commands, or none if the round has none.
 func (t *together) execute(group [][][]byte) ([]reply, error) {
 	r, begin := t.join(group)
 	if begin == 0 {
 		t.run(r) // the first client's goroutine does it for all
 	}
 	<-r.done
-	end := min(begin+len(group), len(r.replies))
-	return r.replies[min(begin, end):end], r.err
+	if len(r.replies) == 0 {
+		return nil, r.err
+	}
+	end := begin + len(group)
+	return r.replies[begin:end:end], r.err
 }
 
 // join adds commands to the next round, and tells how many stand before them.

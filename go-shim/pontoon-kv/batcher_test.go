@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// Every client gets the replies to its own commands, also if a round has fewer of them, and
-// one that hangs does not keep the next.
+// Every client gets the replies to its own commands, and a round that hangs does not keep the next.
 func TestClientsShareRounds(t *testing.T) {
 	var mu sync.Mutex
 	rounds, begun, hangs := 0, make(chan struct{}), make(chan struct{})
@@ -22,7 +21,7 @@ func TestClientsShareRounds(t *testing.T) {
 			close(begun)
 			<-hangs
 		}
-		for _, args := range group[:min(len(group), 50)] {
+		for _, args := range group {
 			replies = append(replies, bulk(args[0]))
 		}
 		return replies, nil
@@ -33,17 +32,14 @@ func TestClientsShareRounds(t *testing.T) {
 	for i := range 200 {
 		clients.Go(func() {
 			group := [][][]byte{{fmt.Append(nil, i, "a")}, {fmt.Append(nil, i, "b")}}
-			for len(group) > 0 {
-				replies, err := shared.execute(group)
-				if err != nil {
-					t.Error(err)
+			replies, err := shared.execute(group)
+			if err != nil || len(replies) != len(group) {
+				t.Errorf("client %d gets %d replies: %v", i, len(replies), err)
+			}
+			for j, reply := range replies {
+				if string(reply.data) != string(group[j][0]) {
+					t.Errorf("client %d gets %s, not %s", i, reply.data, group[j][0])
 				}
-				for j, reply := range replies {
-					if string(reply.data) != string(group[j][0]) {
-						t.Errorf("client %d gets %s, not %s", i, reply.data, group[j][0])
-					}
-				}
-				group = group[len(replies):]
 			}
 		})
 	}

@@ -181,7 +181,7 @@ func TestCertificateNearExpiryIsOnlyAWarning(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer node.Close()
-		(&cluster{T: t}).until("a leader", func() bool { return want == 503 || node.State().HasLeader })
+		(&cluster{T: t}).until("a cluster ID", func() bool { return want == 503 || node.Identity().Cluster != 0 })
 		s := newServer(node, newDatabase(), access{})
 		close(s.located)
 		for path, part := range map[string]string{"/health": "certificate", "/leader": "certificate", "/metrics": `warning{reason="certificate"} 1`} {

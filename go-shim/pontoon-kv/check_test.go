@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -105,7 +106,9 @@ func TestCheckRejectsCorruptFiles(t *testing.T) {
 
 func TestCheckNamesTheIDFileThatTheNextStartWrites(t *testing.T) {
 	t.Parallel()
-	c, p := runningAlone(t, "")
+	c := newCluster(t, 1)
+	p := c.all[0]
+	want := fmt.Sprint(c.serverID(p))
 	for _, content := range [][]byte{nil, {}} { // missing, and then empty
 		p.kill()
 		editFile(t, filepath.Join(p.folder, "id"), func([]byte) []byte { return content })
@@ -113,8 +116,8 @@ func TestCheckNamesTheIDFileThatTheNextStartWrites(t *testing.T) {
 		c.must(err)
 		_, named, _ := strings.Cut(output, "the next start writes ")
 		c.start(p)
-		c.awaitWrite(p, "")
-		if id, err := os.ReadFile(strings.TrimSuffix(named, ".\n")); string(id) != "1" {
+		c.expect(p, "SET stock 9", "+OK")
+		if id, err := os.ReadFile(strings.TrimSuffix(named, ".\n")); strings.TrimSpace(string(id)) != want {
 			t.Errorf("the file has %q (%v), and check has printed:\n%s", id, err, output)
 		}
 	}

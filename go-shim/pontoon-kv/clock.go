@@ -44,8 +44,8 @@ func (s *server) leadClock(ctx context.Context) (term uint64, err error) {
 
 // resetClock sets the log's clock to this leader's wall clock. Keys keep their remaining lifetimes.
 func (s *server) resetClock(ctx context.Context) error {
-	if !s.awaitUpgrade() && s.checkLeader() == nil {
-		return errUpgrading
+	if err := s.checkWritable(); err != nil {
+		return err
 	}
 	if _, err := s.leadClock(ctx); err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 func (c *cluster) lead(p *process) {
 	c.Helper()
 	c.until(fmt.Sprintf("server %d leads", p.id), func() bool {
-		ask(p.clients, access{}, "RAFT", "LEADER", fmt.Sprint(p.id))
+		ask(p.clients, access{}, "RAFT", "LEADER", p.proxy.address)
 		reply, _ := c.query(p, "SET", "progress", "1")
 		return reply == "OK"
 	})
@@ -46,7 +46,7 @@ func TestClockSkewCostsOnceAndIsReported(t *testing.T) {
 		checkLoss()
 	}
 	c.until("the skew is reported", func() bool {
-		return strings.Contains(c.output(right), "clock of server 3 is 1h0m0s ahead") && strings.HasPrefix(get(status, "/health"), "warning: the clock of server") &&
+		return strings.Contains(c.output(right), fmt.Sprintf("clock of server %d is 1h0m0s ahead", c.serverID(fast))) && strings.HasPrefix(get(status, "/health"), "warning: the clock of server") &&
 			strings.Contains(get(status, "/metrics"), "pontoon_kv_clock_skew_seconds 3")
 	})
 

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/transport"
 )
@@ -38,14 +39,14 @@ func TestMain(m *testing.M) {
 
 // process is a server, and the way to it: the others reach it through a proxy that can be cut.
 type process struct {
-	id      int
+	id      int // its number in the test, and not its server ID
 	folder  string
 	fault   string // the file that says what its disk does
 	listen  string // its own address for servers
 	proxy   *proxy
 	clients string
 	program string   // the build of pontoon-kv
-	flags   []string // -found, -join or -peers, for every start
+	flags   []string // for every start
 	env     []string // additional variables, which TestMain reads
 	command *exec.Cmd
 	exited  chan struct{} // closed when command has exited
@@ -54,17 +55,11 @@ type process struct {
 // address is where other servers and clients reach the server.
 func (p *process) address() string { return address.Join(p.proxy.address, p.clients) }
 
-// join makes the server join the cluster of another one from its next start on.
-func (p *process) join(other *process) {
-	p.flags = []string{"-join", other.clients, "-address", p.address()}
-}
-
-// cluster is some of them, of which the first three have founded it.
+// cluster is the servers of a test.
 type cluster struct {
 	*testing.T
 	folder    string
 	authority *transport.Authority
-	found     string
 	mu        sync.Mutex
 	all       []*process
 }
@@ -89,20 +84,29 @@ func (c *cluster) buildDiskFaults() {
 	}
 }
 
-// newClusterOf starts a cluster of a build of pontoon-kv.
+// newClusterOf creates a cluster of a build of pontoon-kv.
 func newClusterOf(t *testing.T, size int, program string) *cluster {
 	c := newIdleCluster(t)
 	for range size {
 		c.add(program)
 	}
-	for _, p := range c.all {
-		c.found += fmt.Sprintf("%d=%s,%s ", p.id, p.proxy.address, p.clients)
-	}
-	for _, p := range c.all {
-		p.flags = []string{"-found", c.found}
-		c.start(p)
-	}
+	c.create()
 	return c
+}
+
+// create starts all servers, and waits until they are the voters of a new cluster.
+func (c *cluster) create() {
+	c.Helper()
+	c.listPeers(c.all)
+	c.startAll(c.all)
+	c.initialize(c.all[0])
+	c.settleAll(c.all)
+}
+
+// initialize repeats init until every peer replies.
+func (c *cluster) initialize(p *process) {
+	c.Helper()
+	c.until("init succeeds", func() bool { return askForOK(p.clients, access{}, "RAFT", "INIT") == nil })
 }
 
 // newIdleCluster returns a cluster without servers.
@@ -128,13 +132,28 @@ func newIdleCluster(t *testing.T) *cluster {
 	return c
 }
 
+// listPeers makes these servers each other's peers from their next start on.
+func (c *cluster) listPeers(servers []*process) {
+	for _, p := range servers {
+		p.flags = peerFlags(p, servers)
+	}
+}
+
 // peerFlags returns the flags with which p is one of these peers.
-func (c *cluster) peerFlags(p *process, peers []*process) []string {
+func peerFlags(p *process, peers []*process) []string {
 	var list []string
 	for _, peer := range peers {
 		list = append(list, peer.proxy.address)
 	}
 	return []string{"-peers", strings.Join(list, ","), "-address", p.address()}
+}
+
+// serverID returns the ID of a server that has started.
+func (c *cluster) serverID(p *process) uint64 {
+	c.Helper()
+	id, err := datadir.Dir(p.folder).ID()
+	c.must(err)
+	return id
 }
 
 // add makes another server, which does not run yet.
@@ -143,7 +162,7 @@ func (c *cluster) add(program string) *process {
 	defer c.mu.Unlock()
 	id := len(c.all) + 1
 	p := &process{id: id, program: program, folder: c.path("data", id), fault: c.path("fault", id), listen: free(c.T), clients: free(c.T)}
-	if err := c.authority.WriteServer(c.path("tls", id), uint64(id)); err != nil {
+	if err := c.authority.WriteHost(c.path("tls", id), loopback()); err != nil {
 		c.Fatal(err)
 	}
 	p.proxy = newProxy(c.T, p.listen)
@@ -157,11 +176,8 @@ func (c *cluster) start(p *process, more ...string) {
 		c.Fatal(err)
 	}
 	defer log.Close()
-	args := slices.Concat([]string{"-id", fmt.Sprint(p.id), "-data", p.folder, "-tls", c.path("tls", p.id),
+	args := slices.Concat([]string{"-data", p.folder, "-tls", c.path("tls", p.id),
 		"-listen", p.listen, "-clients", p.clients, "-snapshot-bytes", "100000"}, p.flags, more)
-	if slices.Contains(args, "-peers") {
-		args = args[2:] // without -id
-	}
 	p.command = exec.Command(p.program, args...)
 	p.command.Env = append(os.Environ(), "PONTOON_KV_SERVER=1", "LD_PRELOAD="+c.path("disk.so", 0), "PONTOON_DISK="+p.fault)
 	p.command.Env = append(p.command.Env, p.env...)

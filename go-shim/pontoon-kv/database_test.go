@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"strings"
@@ -9,6 +10,11 @@ import (
 
 	"pontoon.dev/go-shim/raft"
 )
+
+// encodeV1 returns an entry of version 1, which only stored logs have.
+func encodeV1(wall int64, commands [][][]byte) []byte {
+	return appendCommands(binary.AppendUvarint(nil, uint64(wall)), commands)
+}
 
 // do executes a command that comes through the log at a time in milliseconds.
 func do(d *database, now int64, line string) string {

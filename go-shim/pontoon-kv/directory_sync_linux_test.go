@@ -9,7 +9,7 @@ import (
 
 func TestStartNamesAFailedSyncOfADirectory(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 0)
+	c := newIdleCluster(t)
 	for _, existing := range []string{".", "log"} {
 		p := c.add(os.Args[0])
 		c.must(os.MkdirAll(filepath.Join(p.folder, existing), 0o700))

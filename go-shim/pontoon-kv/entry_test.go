@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// A server of an earlier release stops at a command that it does not know, and a transaction puts reads
-// into the log too. So another command needs a new entry version, and a way to agree on it.
+// During an upgrade, a server of the last release stops at a command that it does not know, and a transaction
+// puts reads into the log too. So another command needs a new entry version, and a way to agree on it.
 func TestCommandsOfEntryVersion2AreFixed(t *testing.T) {
 	want := map[bool]string{
 		true: "append decr decrby del expire expireat flushall flushdb getdel getex getset incr incrby mset msetnx " +

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"strconv"
@@ -12,16 +11,12 @@ import (
 	"pontoon.dev/go-shim/internal/wire"
 )
 
-// v1 executes entries of version 1: the leader's wall clock as a varint, then the commands. Logs and
-// servers of f46fc80 depend on every detail, including the mistakes and the error texts. Do not fix it.
+// v1 executes entries of version 1: the leader's wall clock as a varint, then the commands. Logs of
+// release 0.1.0 depend on every detail, including the mistakes and the error texts. Do not fix it.
 type v1 struct{ *database }
 
 // replyMaxV1 is the size of the replies after which an entry's other commands are not executed.
 const replyMaxV1 = 64 << 20
-
-func encodeV1(wall int64, commands [][][]byte) []byte {
-	return appendCommands(binary.AppendUvarint(nil, uint64(wall)), commands)
-}
 
 func (d v1) apply(r *wire.Reader) (replies []reply) {
 	wall := int64(r.Uvarint())

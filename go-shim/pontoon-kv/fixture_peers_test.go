@@ -2,10 +2,15 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -43,32 +48,47 @@ type storedMember struct {
 	id uint64 // before the start
 }
 
-// openStored starts a server on each directory, with the flags of a cluster that consists of them.
+// storedAddress returns the address for servers that a directory belongs to.
+func (c *cluster) storedAddress(dir string) string {
+	info, err := datadir.Dir(dir).Inspect()
+	c.must(err)
+	return address.Servers(info.Address)
+}
+
+// openAt starts a server in this process, with -listen own and the routes' stored addresses as -peers.
+func (c *cluster) openAt(dir, own string, dialer routes) (storedMember, error) {
+	peers := strings.Join(slices.Sorted(maps.Keys(dialer)), ",")
+	o, err := parseOptions([]string{"-data", dir, "-insecure", "-listen", own, "-clients", free(c.T), "-peers", peers})
+	c.must(err)
+	c.must(o.check())
+	listener, err := net.Listen("tcp", dialer[own])
+	c.must(err)
+	c.Cleanup(func() { listener.Close() })
+	config := o.clusterConfig()
+	applyFlags := config.Configure
+	config.Configure = func(node *raft.Config, network *transport.Options) {
+		applyFlags(node, network)
+		network.Listener, network.Dialer = listener, dialer
+	}
+	m := storedMember{db: newDatabase()}
+	m.Server, err = raftcluster.Open(config, m.db)
+	return m, err
+}
+
+// openStored starts a server on each directory, at its stored address.
 func (c *cluster) openStored(dirs []string) (members []storedMember) {
-	var peers []string
 	dialer := routes{}
 	for _, dir := range dirs {
-		info, err := datadir.Dir(dir).Inspect()
-		c.must(err)
-		peers = append(peers, address.Servers(info.Address))
-		dialer[address.Servers(info.Address)] = free(c.T)
-		members = append(members, storedMember{db: newDatabase(), id: info.ID})
+		dialer[c.storedAddress(dir)] = free(c.T)
 	}
-	for i, dir := range dirs {
-		o, err := parseOptions([]string{"-data", dir, "-insecure", "-listen", peers[i], "-clients", free(c.T), "-peers", strings.Join(peers, ",")})
+	for _, dir := range dirs {
+		id, err := datadir.Dir(dir).ID()
 		c.must(err)
-		c.must(o.check())
-		listener, err := net.Listen("tcp", dialer[peers[i]])
+		m, err := c.openAt(dir, c.storedAddress(dir), dialer)
 		c.must(err)
-		config := o.clusterConfig()
-		applyFlags := config.Configure
-		config.Configure = func(node *raft.Config, network *transport.Options) {
-			applyFlags(node, network)
-			network.Listener, network.Dialer = listener, dialer
-		}
-		members[i].Server, err = raftcluster.Open(config, members[i].db)
-		c.must(err)
-		c.Cleanup(func() { members[i].Close() })
+		c.Cleanup(func() { m.Close() })
+		m.id = id
+		members = append(members, m)
 	}
 	return members
 }
@@ -108,8 +128,8 @@ func TestEveryFixtureOpensWithPeersAndTakesAWrite(t *testing.T) {
 				checkFixtureContent(t, fmt.Sprint("server ", m.id), m.db)
 				m.db.mu.RUnlock()
 			}
-			c.until("the cluster has an ID", leader.isUpgraded)
-			_, err := leader.execute([][][]byte{{[]byte("MSET"), []byte("new"), []byte("write")}})
+			c.until("the cluster has an ID", leader.hasClusterID)
+			_, err := leader.execute(parseLines("MSET new write"))
 			c.must(err)
 			for _, m := range members {
 				c.must(m.Read(ctx))
@@ -126,6 +146,45 @@ func TestEveryFixtureOpensWithPeersAndTakesAWrite(t *testing.T) {
 	}
 }
 
+// The missing member may still run the release that wrote the fixture, which would misread today's entries.
+func TestClusterWithoutAnIDTakesNoWriteUntilItsMissingMemberIsRemoved(t *testing.T) {
+	t.Parallel()
+	c, dirs := &cluster{T: t}, fixtureDirs(t, "f46fc80-three")
+	members, at := c.openStored(dirs[:2]), -1
+	c.until("a healthy leader", func() bool {
+		at = slices.IndexFunc(members, func(m storedMember) bool { return m.State().Role == raft.Leader && m.Health() == nil })
+		return at >= 0
+	})
+	// Unlike newServer, this starts no goroutine that would dial the missing member's stored client address.
+	leader := members[at]
+	s := &server{node: leader.Node, db: leader.db, membership: leader.Server, health: leader.Health, located: make(chan struct{})}
+	s.reads.do, s.writes.do, s.progress.savedAt = s.awaitCurrent, s.write, time.Now
+	close(s.located)
+	health := func() *httptest.ResponseRecorder {
+		got := httptest.NewRecorder()
+		s.statusHandler().ServeHTTP(got, httptest.NewRequest("GET", "/health", nil))
+		return got
+	}
+
+	_, writeErr := s.execute(parseLines("SET new write"))
+	for _, err := range []error{writeErr, s.resetClock(t.Context())} {
+		if !errors.Is(err, errNoClusterID) {
+			t.Fatalf("a write returned %v", err)
+		}
+	}
+	if replies, err := s.execute(parseLines("GET counter")); err != nil || string(replies[0].data) != "42" {
+		t.Errorf("a read returned %v, %v", replies, err)
+	}
+	if got := health(); got.Code != http.StatusServiceUnavailable || !strings.Contains(got.Body.String(), "RAFT REMOVE") {
+		t.Errorf("/health is %d %s", got.Code, got.Body)
+	}
+
+	c.must(s.change(t.Context(), parseLines("REMOVE " + c.storedAddress(dirs[2]))[0]))
+	c.until("/health passes", func() bool { return health().Code == http.StatusOK })
+	_, err := s.execute(parseLines("SET new write"))
+	c.must(err)
+}
+
 // These directories cannot open at the addresses where their servers now are.
 func TestFixtureAtAnotherAddressOpensAfterTheAdvisedRecovery(t *testing.T) {
 	t.Parallel()
@@ -140,12 +199,10 @@ func TestFixtureAtAnotherAddressOpensAfterTheAdvisedRecovery(t *testing.T) {
 			dirs := fixtureDirs(t, name)
 			c := newIdleCluster(t)
 			for _, dir := range dirs {
-				p := c.add(os.Args[0])
-				p.folder = dir
-				c.must(c.authority.WriteHost(c.path("tls", p.id), loopback()))
+				c.add(os.Args[0]).folder = dir
 			}
+			c.listPeers(c.all)
 			for _, p := range c.all {
-				p.flags = c.peerFlags(p, c.all)
 				c.start(p)
 				c.until("the directory is rejected", p.hasExited)
 				if output := c.output(p); !strings.Contains(output, advice) {

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
 	"pontoon.dev/go-shim/transport"
@@ -60,13 +61,17 @@ func unpackFixture(t *testing.T, name string) string {
 // loadDatabase runs a node on a data directory until it has applied its whole log.
 func loadDatabase(t *testing.T, dir string) (*database, raft.State) {
 	t.Helper()
+	info, err := datadir.Dir(dir).Inspect()
+	if err != nil {
+		t.Fatal(err)
+	}
 	disk, err := storage.Open(filepath.Join(dir, "log"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer disk.Close()
 	db := newDatabase()
-	node, err := raft.New(raft.Config{ID: 1, SnapshotDir: filepath.Join(dir, "snapshots")}, db, disk.Group(1), (&transport.Network{}).Endpoint(1))
+	node, err := raft.New(raft.Config{ID: info.ID, SnapshotDir: filepath.Join(dir, "snapshots")}, db, disk.Group(1), (&transport.Network{}).Endpoint(info.ID))
 	if err != nil {
 		t.Fatal(err)
 	}

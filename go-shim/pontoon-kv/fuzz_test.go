@@ -91,10 +91,10 @@ func FuzzStoredState(f *testing.F) {
 	})
 }
 
-// FuzzText passes a text to the parsers of flags, of the move file, and of another program's replies.
+// FuzzText passes a text to the parsers of flags and of another program's replies.
 func FuzzText(f *testing.F) {
 	for _, seed := range []string{
-		"1=a:7001,a:6379 2=[::1]:7001,::1:6379", "7 00000000000000aa 3 4 5", "[fe80::1%eth0]:7001", "256MiB",
+		"[::1]:7001,::1:6379", "7 00000000000000aa 3 4 5", "[fe80::1%eth0]:7001", "256MiB",
 		"$20\r\n7 00000000000000aa 3\r\n", "-NOAUTH Authentication required.\r\n-WRONGPASS invalid password\r\n",
 	} {
 		f.Add(seed)
@@ -104,8 +104,7 @@ func FuzzText(f *testing.F) {
 	f.Fuzz(func(t *testing.T, input string) {
 		parseView(input, 7, 0xaa)
 		parseID(input)
-		membersIn(strings.Fields(input))
-		address.Members(input)
+		address.Pair(input)
 		address.List(input)
 		new(memoryLimit).Set(input)
 		if at, err := address.Dial(input); err == nil && strings.ContainsAny(address.Redis(at), " \r\n\t,") {
@@ -113,8 +112,8 @@ func FuzzText(f *testing.F) {
 		}
 		r := &remote{conn: &pacedConn{Conn: arrivedConn{closed, strings.NewReader(input), io.Discard}}}
 		r.replies = resp.NewReader(r.conn)
-		if r.recognize(timeout, timeout) == nil && r.identity.isFirstRelease && !strings.HasPrefix(input, "-") {
-			t.Error("it passes for the first release without an error")
+		if r.recognize(timeout, timeout) == nil && r.identity == (probed{}) && !strings.Contains(input, "'once'") && !strings.Contains(input, "0000000000000000") {
+			t.Error("it passes for a server without an identity or the reply to ONCE")
 		}
 	})
 }

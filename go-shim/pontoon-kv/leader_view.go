@@ -190,7 +190,7 @@ func (s *server) fetchView(state raft.State) (view leaderView, otherRedis error)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
-			case err == nil, isRejection(err): // a release before 0.1.10 rejects the argument
+			case err == nil, isRejection(err): // a proxy may reject PROBE
 				replying = append(replying, m.ID)
 			case errors.Is(err, errOtherProgram), errors.Is(err, errOtherServer):
 				displaced = append(displaced, m.ID)

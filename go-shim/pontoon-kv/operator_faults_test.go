@@ -8,12 +8,10 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
-	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -63,7 +61,7 @@ func (f *fire) swapDirectory(p *process) {
 	logged := len(f.output(p))
 	f.onDirectory(p, other.folder, func() {
 		f.until(fmt.Sprintf("server %d rejects the directory of server %d", p.id, other.id), p.hasExited)
-		if output := f.output(p)[logged:]; !regexp.MustCompile(fmt.Sprintf(`belongs to server %d\b`, other.id)).MatchString(output) {
+		if output := f.output(p)[logged:]; !strings.Contains(output, "belongs to "+other.proxy.address) {
 			f.Fatalf("server %d exited with: %s", p.id, output)
 		}
 	})
@@ -100,7 +98,7 @@ func (c *cluster) databaseIn(backup io.Reader) *database {
 	return db
 }
 
-// restore replaces the cluster by one from a backup, with the same IDs and addresses. The old servers
+// restore replaces the cluster by one from a backup, at the same addresses. The old servers
 // run on until each is replaced, so the clients pause: two clusters are not one database.
 func (f *fire) restore(first *process) {
 	f.settle()
@@ -115,19 +113,16 @@ func (f *fire) restore(first *process) {
 	}
 	others := slices.DeleteFunc(f.shuffled(), func(p *process) bool { return p == first })
 	retire(first)
-	_, err := datadir.Dir(first.folder).Restore(uint64(first.id), first.address(), bytes.NewReader(backup))
-	f.must(err)
-	first.join(others[0])
+	if output, err := runRestore(backup, first.folder); err != nil {
+		f.Fatal(output)
+	}
 	f.start(first)
 	f.rest(0, 2500)
 	for _, p := range others {
 		retire(p)
 	}
 	resume()
-	for _, p := range others {
-		p.join(first)
-		f.start(p)
-	}
+	f.startAll(others)
 	f.settle()
 }
 
@@ -136,115 +131,6 @@ func (f *fire) blackHole(p *process) {
 	p.proxy.set(linkBlackHole)
 	f.rest(500, 4000)
 	p.proxy.set(linkUp)
-	f.catchUp(p)
-}
-
-// upgrade replaces the old build one server at a time, with a fault after each step. Snapshots go
-// from an old leader to a new follower, and from a new leader to an old one.
-func (f *fire) upgrade(release string) {
-	servers := f.shuffled()
-	for _, p := range servers {
-		f.catchUp(p)
-	}
-	old, last := servers[0].program, servers[len(servers)-1]
-	f.restartBehind(servers[0], os.Args[0], last)
-	f.restartBehind(last, old, servers[0])
-	if release == firstRelease {
-		f.expect(servers[0], "MSET upgraded yes", "needs every member to be upgraded")
-	} else {
-		f.mixClocks(servers[0], last)
-	}
-	for _, p := range servers[1:] {
-		f.inject(machineFaults[f.rng.IntN(len(machineFaults))])
-		f.restartBehind(p, os.Args[0], servers[0])
-	}
-	f.settle()
-	f.expect(last, "MSET upgraded yes", "+OK")
-	f.counts["upgraded from "+release]++
-	if release != firstRelease { // it has the same formats, so a server can go back
-		f.restartBehind(last, old, servers[0])
-		f.settle()
-		return
-	}
-	late := f.add(old)
-	late.join(last)
-	f.start(late)
-	f.until("the old build is not added", func() bool { return strings.Contains(f.output(late), "runs an older build") })
-	late.kill()
-
-	last.kill()
-	if output, err := run(old, nil, "check", last.folder); err == nil || !strings.Contains(output, "the store has format") {
-		f.Fatalf("the old build must reject an upgraded directory: %v\n%s", err, output)
-	}
-	f.start(last)
-}
-
-// changeToPeers restarts one server at a time with -peers, beside the older flags and any old build that
-// still runs. It then replaces a disk as that model does.
-func (f *fire) changeToPeers() {
-	var peers []string
-	for _, p := range f.members {
-		peers = append(peers, p.proxy.address)
-	}
-	for _, p := range f.shuffled() {
-		f.terminate(p)
-		p.program, p.flags = os.Args[0], []string{"-peers", strings.Join(peers, ","), "-address", p.address()}
-		f.start(p)
-		f.settle()
-		f.inject(machineFaults[f.rng.IntN(len(machineFaults))])
-	}
-	f.wipe(f.members[0])
-	f.settle()
-	f.counts["changed to -peers"]++
-}
-
-// mixClocks lets a new build with a slow clock and an old one lead in turn. All servers must agree on
-// when the keys expire.
-func (f *fire) mixClocks(upgraded, old *process) {
-	upgraded.kill()
-	upgraded.env = []string{"PONTOON_KV_SKEW=-1h"}
-	f.start(upgraded)
-	upgraded.env = nil
-	keys := []string{"first", "second", "third"}
-	for i, leader := range []*process{upgraded, old, upgraded} {
-		f.lead(leader)
-		f.expect(leader, "SETEX "+keys[i]+" 1000000 x", "+OK")
-	}
-	expiries := map[string]bool{}
-	for _, p := range f.members {
-		db, expiry := f.databaseIn(bytes.NewReader(f.backUp(p, 2000))), ""
-		for _, key := range keys {
-			v, ok := db.get([]byte(key))
-			if expiry += fmt.Sprint(v.expires, " "); !ok {
-				f.Fatalf("server %d lacks the key %s", p.id, key)
-			}
-		}
-		expiries[expiry] = true
-	}
-	if len(expiries) != 1 {
-		f.Fatalf("the servers disagree on when the keys expire: %v", expiries)
-	}
-}
-
-// restartBehind restarts a server with a program once it needs a snapshot from the leader.
-func (f *fire) restartBehind(p *process, program string, leader *process) {
-	f.until(fmt.Sprintf("server %d leads", leader.id), func() bool {
-		for _, other := range f.members {
-			f.query(other, "RAFT", "LEADER", fmt.Sprint(leader.id))
-		}
-		return f.info(leader)["role"] == "leader"
-	})
-	p.kill()
-	behind := f.number(leader, "commit_index") + 100 // entries that were in flight
-	cl := &client{c: f.cluster, at: leader.clients}
-	defer cl.hangUp()
-	f.until("the leader has compacted its log", func() bool {
-		cl.do("SET", "padding", strings.Repeat("p", 10_000))
-		files, _ := filepath.Glob(filepath.Join(leader.folder, "snapshots", "*.snapshot"))
-		return len(files) > 0 && filepath.Base(files[0]) > fmt.Sprintf("%020d", behind)
-	})
-	p.program = program
-	f.start(p)
 	f.catchUp(p)
 }
 

@@ -26,10 +26,8 @@ func TestCommandLineMistakesAreNamed(t *testing.T) {
 	defer busy.Close()
 	data, empty := filepath.Join(dir, "data"), filepath.Join(dir, "empty")
 	os.WriteFile(empty, []byte("\ufeff\r\n"), 0o600)
-	own := listen + "," + clients
-	bare := fmt.Sprintf("-id 1 -data %s -listen %s -clients %s", data, listen, clients)
-	server := bare + " -insecure -bootstrap 1=" + own
-	peers := strings.TrimPrefix(bare, "-id 1 ") + " -insecure -peers " + listen
+	bare := fmt.Sprintf("-data %s -listen %s -clients %s", data, listen, clients)
+	server := bare + " -insecure -peers " + listen
 	for args, want := range map[string]string{
 		"":                                "see pontoon-kv -help",
 		"-help":                           "pontoon-kv demo DIR",
@@ -39,40 +37,29 @@ func TestCommandLineMistakesAreNamed(t *testing.T) {
 		"check":                           "usage: pontoon-kv check DIR|FILE",
 		"demo -help":                      "usage: pontoon-kv demo DIR",
 		"certificates " + data:            "usage: pontoon-kv certificates DIR HOST",
-		"certificates " + data + " 1 2,3": `"2,3" is not a server ID`,
-		"send " + clients + " -password-file p GET k":  "put -password-file before",
-		"backup " + clients + " - -clients-ca ca":      "put -clients-ca before",
-		"snapshot redis://" + clients:                  "scheme",
-		"recover " + data:                              "has no log",
-		"recover -address " + listen + " " + data:      "-address: ",
-		"restore -id 1 -address a,b - " + data:         "port is missing",
-		"restore -id 1 -address :1,:2 - " + data:       "cannot connect",
-		bare:                                           "pontoon-kv certificates makes the directory",
-		bare + " -insecure":                            "give -bootstrap or -join",
-		bare + " -insecure true":                       "equals sign",
-		bare + " -insecure -join " + own:               "-join: ",
-		server + " -peers " + listen:                   "leave them out",
-		peers + " -listen :1":                          "give -address",
-		peers + "," + clients:                          "the address for clients",
-		peers + ",b":                                   "port is missing",
-		peers + " -clients " + busy.Addr().String():    "in use",
-		peers + " -listen " + busy.Addr().String():     "in use",
-		"certificates " + data + " a:7001":             "without a port",
-		server + " 2=:1,:2":                            "put quotes around",
-		server + ",2=127.0.0.1:1,127.0.0.1:2":          "separate the members by spaces",
-		server + " -id 2":                              "does not name server 2",
-		server + " -found 1=" + clients + "," + listen: "the order is",
-		server + " -address " + listen:                 "-address: ",
-		server + " -clients 6379":                      "host is missing",
-		server + " -snapshot-bytes 1,5GB":              "such as",
-		server + " -max-memory 0.75":                   "give a size with a unit",
-		server + " -learner":                           "-learner needs -peers",
-		server + " -data=~/data":                       "not expanded",
-		server + " -password-file " + empty:            "is empty",
-		server + " -clients-ca " + empty:               "no complete PEM block",
-		server + " -listen " + busy.Addr().String():    "in use",
-		server + " -clients " + busy.Addr().String():   "in use",
-		server + " -status " + busy.Addr().String():    "-status: ",
+		"certificates " + data + " 1 2 3": `"1" is not a host`,
+		"send " + clients + " -password-file p GET k": "put -password-file before",
+		"backup " + clients + " - -clients-ca ca":     "put -clients-ca before",
+		"snapshot redis://" + clients:                 "scheme",
+		"recover " + data:                             "has no log",
+		bare + " -peers " + listen:                    "pontoon-kv certificates makes the directory",
+		bare + " -insecure":                           "-peers are needed",
+		bare + " -insecure true":                      "equals sign",
+		server + " -listen :1":                        "give -address",
+		server + "," + clients:                        "the address for clients",
+		server + ",b":                                 "port is missing",
+		"certificates " + data + " a:7001":            "without a port",
+		server + " b:7001":                            "put quotes around",
+		server + " -address " + listen:                "-address: ",
+		server + " -clients 6379":                     "host is missing",
+		server + " -snapshot-bytes 1,5GB":             "such as",
+		server + " -max-memory 0.75":                  "give a size with a unit",
+		server + " -data=~/data":                      "not expanded",
+		server + " -password-file " + empty:           "is empty",
+		server + " -clients-ca " + empty:              "no complete PEM block",
+		server + " -listen " + busy.Addr().String():   "in use",
+		server + " -clients " + busy.Addr().String():  "in use",
+		server + " -status " + busy.Addr().String():   "-status: ",
 	} {
 		if output, _ := run(os.Args[0], nil, strings.Fields(args)...); !strings.Contains(output, want) {
 			t.Errorf("%s: %s", args, output)
@@ -97,12 +84,12 @@ func TestRoleFlagsReachTheServer(t *testing.T) {
 	if !config.AvoidLeadership {
 		t.Error("AvoidLeadership is not set")
 	}
-	s, err := o.openWithPeers(access{})
+	s, err := o.open(access{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer s.withPeers.Close()
-	if err := s.withPeers.Init(t.Context()); !strings.Contains(fmt.Sprint(err), "learner option") {
+	defer s.membership.Close()
+	if err := s.membership.Init(t.Context()); !strings.Contains(fmt.Sprint(err), "learner option") {
 		t.Errorf("Init returned %v", err)
 	}
 }
@@ -128,34 +115,39 @@ func TestMemoryLimitRejectsAShare(t *testing.T) {
 	}
 }
 
-// Earlier releases took the byte order mark for a part of the password, and so may their clients.
-func TestPasswordWithAByteOrderMark(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "password")
-	os.WriteFile(path, []byte("\ufeffsecret\r\n"), 0o600)
-	a, err := (&options{password: path}).clientAccess()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for password, want := range map[string]bool{"secret": true, "\ufeffsecret": true, "": false, "\ufeff": false} {
-		if c := (&connection{server: &server{access: a}}); c.login([]byte("default"), []byte(password)) != want {
-			t.Errorf("%q: want %t", password, want)
+func TestPasswordFileWithAByteOrderMarkGivesItsTextAndAWarning(t *testing.T) {
+	t.Parallel()
+	for content, hasWarning := range map[string]bool{
+		"secret\r\n": false, "\ufeffsecret\r\n": true, "\xff\xfes\x00e\x00c\x00r\x00e\x00t\x00\r\x00\n\x00": true,
+	} {
+		c := newIdleCluster(t)
+		p := c.add(os.Args[0])
+		c.must(os.WriteFile(c.path("password", 0), []byte(content), 0o600))
+		c.listPeers(c.all)
+		c.start(p, "-password-file", c.path("password", 0))
+		c.expect(p, "AUTH secret", "+OK")
+		if _, err := ask(p.clients, access{password: content[:len(content)-2]}, "PING"); hasWarning != strings.HasPrefix(rejectionIn(err), "WRONGPASS") {
+			t.Errorf("%q: a client that sends the file's bytes gets %v", content, err)
 		}
-	}
-	if reply, err := ask(alone(t, "\ufeffsecret"), a, "PING"); reply != "PONG" {
-		t.Errorf("a server of an earlier release: %v", err)
+		if output := c.output(p); strings.Contains(output, "gets WRONGPASS") != hasWarning {
+			t.Errorf("%q: the server logs %q", content, output)
+		}
 	}
 }
 
-func TestInvalidBootstrapDoesNotStopAServerWithALog(t *testing.T) {
+func TestRemovedFlagsAreUsageErrors(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	p := c.all[0]
-	c.expect(p, "SET paid yes", "+OK")
-	p.kill()
-	c.start(p, "-bootstrap", "1=a,b")
-	c.expect(p, "GET paid", "yes")
-	if output := c.output(p); !strings.Contains(output, "ignoring -bootstrap") {
-		t.Error(output)
+	const advice = "-peers replaces -id, -bootstrap and -join"
+	for args, want := range map[string]string{
+		"-id 1": advice, "-bootstrap 1=a:1,a:2": advice, "-found=1=a:1,a:2": advice, "--join a:2": advice,
+		"restore -id 1 FILE DIR":            "usage: pontoon-kv restore FILE DIR",
+		"restore -address a:1,a:2 FILE DIR": "usage: pontoon-kv restore FILE DIR",
+		"recover -address a:1,a:2 DIR":      "usage: pontoon-kv recover [-id ID] DIR",
+	} {
+		output, err := run(os.Args[0], nil, strings.Fields(args)...)
+		if fmt.Sprint(err) != "exit status 2" || !strings.Contains(output, "not defined") || !strings.Contains(output, want) {
+			t.Errorf("%s: %v\n%s", args, err, output)
+		}
 	}
 }
 
@@ -171,18 +163,11 @@ func TestRedirectsWriteIPv6AsRedisDoes(t *testing.T) {
 		_, port, _ := net.SplitHostPort(free(t))
 		at = append(at, "[::1]:"+port)
 	}
-	c := newCluster(t, 2)
-	killAll(c.all)
-	var members []string
-	for i, p := range c.all {
-		c.must(os.RemoveAll(p.folder))
-		p.clients = at[i]
-		members = append(members, fmt.Sprintf("%d = %s, %s\r\n", p.id, p.listen, p.clients))
+	c := newIdleCluster(t)
+	for _, clients := range at {
+		c.add(os.Args[0]).clients = clients
 	}
-	for _, p := range c.all {
-		c.start(p, "-bootstrap", strings.Join(members, ""))
-	}
-	c.settleAll(c.all)
+	c.create()
 	plain := strings.NewReplacer("[", "", "]", "")
 	c.until("a redirect without brackets", func() bool {
 		return slices.ContainsFunc(c.all, func(p *process) bool {
@@ -261,7 +246,7 @@ func TestIdleClientsAreClosed(t *testing.T) {
 
 func TestFlagErrorIsNotFollowedByTheUsage(t *testing.T) {
 	t.Parallel()
-	for args, want := range map[string]string{"-id one": `invalid value "one" for flag -id`, "-nosuch": "not defined: -nosuch"} {
+	for args, want := range map[string]string{"-down-after one": `invalid value "one" for flag -down-after`, "-nosuch": "not defined: -nosuch"} {
 		output, err := run(os.Args[0], nil, strings.Fields(args)...)
 		if fmt.Sprint(err) != "exit status 2" || strings.Count(output, "\n") != 2 || !strings.Contains(output, want) || !strings.Contains(output, "pontoon-kv -help") {
 			t.Errorf("%s: %v\n%s", args, err, output)

@@ -15,11 +15,8 @@ import (
 	"pontoon.dev/go-shim/transport"
 )
 
-// checkPeers rejects the flags that do not fit -peers. The addresses are parsed.
+// checkPeers rejects addresses that do not fit together. The addresses are parsed.
 func (o *options) checkPeers() error {
-	if o.id != 0 || o.found != "" || o.join != "" {
-		return errors.New("-peers replaces -id, -bootstrap and -join: leave them out")
-	}
 	if _, err := address.Reachable(o.address); err != nil {
 		return fmt.Errorf("%w in -listen and -clients, or give -address HOST:PORT,HOST:PORT, for servers and for clients", err)
 	}
@@ -46,15 +43,15 @@ func (o *options) clusterConfig() raftcluster.Config {
 	}
 }
 
-// openWithPeers starts a server that has -peers.
-func (o *options) openWithPeers(a access) (*server, error) {
+// open starts a server.
+func (o *options) open(a access) (*server, error) {
 	db := newDatabase()
 	member, err := raftcluster.Open(o.clusterConfig(), db)
 	if err != nil {
 		return nil, err
 	}
 	s := newServer(member.Node, db, a)
-	s.withPeers, s.health, s.shutdown = member, member.Health, member.Shutdown
+	s.membership, s.health, s.shutdown = member, member.Health, member.Shutdown
 	go func() {
 		if s.node.WaitApplied(context.Background(), s.node.State().CommitIndex) == nil {
 			close(s.located)
@@ -65,12 +62,9 @@ func (o *options) openWithPeers(a access) (*server, error) {
 
 // initialize is RAFT INIT.
 func (s *server) initialize(ctx context.Context, isForced bool) reply {
-	if s.withPeers == nil {
-		return failure("ERR init needs a server that was started with -peers")
-	}
-	create := s.withPeers.Init
+	create := s.membership.Init
 	if isForced {
-		create = s.withPeers.ForceInit
+		create = s.membership.ForceInit
 	}
 	if err := create(ctx); errors.Is(err, raftcluster.ErrSilentPeer) {
 		return failure("ERR %v, with pontoon-kv init -force", err)

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
@@ -20,7 +17,7 @@ import (
 const (
 	// probeTimeout is how long a server waits for another's reply to PROBE.
 	probeTimeout = 2 * time.Second
-	// startTimeout is how long RAFT ADD waits for a new server to open a port.
+	// startTimeout is how long init waits for a server to open a port.
 	startTimeout = 5 * time.Second
 )
 
@@ -36,12 +33,11 @@ func (c *connection) probe(args [][]byte) reply {
 	return text(fmt.Sprintf("%d %016x %d", s.node.State().ID, s.node.Identity().Cluster, s.db.clock.Wall()))
 }
 
-// probed is a reply to PROBE. It is zero for a build without that command.
+// probed is a reply to PROBE. It is zero behind a proxy that rejects that command.
 type probed struct {
 	server, cluster uint64
 	wall            int64 // its clock in milliseconds
 	clock           logclock.Reading
-	isFirstRelease  bool // f46fc80
 }
 
 // probe asks the server at a client address who it is.
@@ -85,66 +81,12 @@ func (s *server) isAt(m raft.Member, found probed) bool {
 	return found.is(m.ID, s.node.Identity().Cluster) == nil
 }
 
-// checkClientAddress waits until server id replies at a client address, which clients will be
-// redirected to. A new server must not run f46fc80, which would misread entries of version 2.
-func (s *server) checkClientAddress(ctx context.Context, id uint64, at string, isNew bool) error {
-	limit := probeTimeout
-	if isNew {
-		limit = startTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	for secure := s.access.tls; ; time.Sleep(redirectPause) {
-		found, err := s.probe(at, secure)
-		if isCertificateError(err) { // the server uses TLS, so plain text would only hide the cause
-			return fmt.Errorf("has an invalid -clients-cert at %s: %v", at, err)
-		}
-		if errors.Is(err, errOtherProgram) {
-			return fmt.Errorf("is not at its client address: %v", err)
-		}
-		if err == nil && found.isFirstRelease && isNew {
-			return errors.New("runs an older build: upgrade it first")
-		} else if err == nil {
-			if err = found.is(id, s.node.Identity().Cluster); err == nil || isShared(s.shownMembers(), at) {
-				return nil
-			}
-			return fmt.Errorf("is not at %s: %v. Give the server's own -clients address", at, err)
-		} else if ctx.Err() != nil && isDialError(err) {
-			return fmt.Errorf("does not reply at %s: %v. Start it or correct the address; if only clients can reach that address, add FORCE", at, err)
-		} else if ctx.Err() != nil {
-			return fmt.Errorf("does not reply at %s: %v", at, err)
-		}
-		if secure == nil {
-			secure = s.access.tls
-		} else { // the server may not use TLS yet
-			secure = nil
-		}
-	}
-}
-
 func isCertificateError(err error) bool {
 	return errors.As(err, new(*tls.CertificateVerificationError))
 }
 
-// runID tells this process from one that runs on a copy of its directory.
+// runID is run_id in INFO, by which a client notices a restart.
 var runID = fmt.Sprintf("%016x%016x%08x", rand.Uint64(), rand.Uint64(), rand.Uint32())
-
-var processFields = regexp.MustCompile(`(?m)^(process|run)_id:\w+`)
-
-// checkNotRunning rejects a new address for a member that still runs, as another process, at its present one.
-func (s *server) checkNotRunning(known raft.Member, clients string) error {
-	present := address.Clients(known.Address)
-	if found, err := s.probe(present, s.access.tls); !s.mayBeMember(known.ID, found, err) {
-		return nil
-	}
-	old, oldErr := callUnrecognized(present, s.access, probeTimeout, "INFO")
-	next, nextErr := callUnrecognized(clients, s.access, probeTimeout, "INFO")
-	if oldErr != nil || !strings.Contains(old, fmt.Sprintf("pontoon_id:%d\r", known.ID)) ||
-		nextErr == nil && slices.Equal(processFields.FindAllString(old, -1), processFields.FindAllString(next, -1)) {
-		return nil
-	}
-	return fmt.Errorf("still runs at %s, so the server at %s is a copy: stop one of them, and recover a copy before you start it", present, clients)
-}
 
 // isDialError reports whether nothing has accepted a connection.
 func isDialError(err error) bool {

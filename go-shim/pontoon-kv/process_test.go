@@ -1,14 +1,11 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -29,7 +26,7 @@ type fault struct {
 	inject func(f *fire, p *process)
 }
 
-// machineFaults are those that every release survives.
+// machineFaults need no operator.
 var machineFaults = []fault{
 	{"killed", (*fire).crash},
 	{"all killed", func(f *fire, _ *process) {
@@ -70,9 +67,8 @@ var operatorFaults = []fault{
 // linearizable database. These variables change it:
 //
 //	PONTOON_SOAK=1h        the length; the run then begins with a rolling upgrade
-//	PONTOON_RELEASE=commit the release that the upgrade starts from: f46fc80 (default) or a later one
 //	PONTOON_SEED=n         repeats the choices of a run
-//	PONTOON_FAULTS=regexp  selects faults by name; "upgraded" selects the rolling upgrade
+//	PONTOON_FAULTS=regexp  selects faults by name
 func TestServersUnderFire(t *testing.T) {
 	length, soak := 15*time.Second, os.Getenv("PONTOON_SOAK")
 	selected, err := regexp.Compile(os.Getenv("PONTOON_FAULTS"))
@@ -83,54 +79,47 @@ func TestServersUnderFire(t *testing.T) {
 		t.Fatal(err)
 	}
 	faults := slices.DeleteFunc(slices.Concat(machineFaults, operatorFaults), func(f fault) bool { return !selected.MatchString(f.name) })
-	program, upgrades := os.Args[0], soak+selected.String() != "" && selected.MatchString("upgraded")
-	release := cmp.Or(os.Getenv("PONTOON_RELEASE"), firstRelease)
-	if upgrades {
-		program = buildRelease(t, release)
-	} else if len(faults) == 0 {
+	if len(faults) == 0 {
 		t.Fatalf("PONTOON_FAULTS=%s selects no fault", selected)
 	}
-	seed := uint64(time.Now().UnixNano())
-	fmt.Sscan(os.Getenv("PONTOON_SEED"), &seed)
-	t.Logf("PONTOON_SEED=%d", seed)
-	size := 3 + 2*int(seed%2)
-	if upgrades && soak == "" { // each further server adds a fault and a snapshot transfer
-		size = 3
+	program, seed := os.Args[0], chooseSeed(t)
+	if soak != "" {
+		program = buildLastRelease(t)
 	}
-	c := newClusterOf(t, size, program)
-	f := &fire{c, rand.New(rand.NewPCG(seed, 99)), startWorkload(c, seed), slices.Clone(c.all), map[string]int{}}
+	f := startFire(newClusterOf(t, 3+2*int(seed%2), program), seed)
 	end := time.Now().Add(length)
-	f.rest(1000, 1500)
-	if upgrades {
-		f.upgrade(release)
+	if soak != "" {
+		f.upgrade()
 	}
-	if upgrades && len(faults) == 0 { // the operator's faults use the older flags
-		f.changeToPeers()
-	}
-	for i := 0; len(faults) > 0 && time.Now().Before(end); i = (i + 1) % len(faults) {
+	for i := 0; time.Now().Before(end); i = (i + 1) % len(faults) {
 		if i == 0 { // every fault occurs once before any occurs again
 			f.rng.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })
 		}
 		f.inject(faults[i])
 	}
-	f.load.stop()
-	f.recordEveryServer()
-	t.Logf("%d operations, %v", len(f.load.history), f.counts)
-	f.load.check(c)
+	f.finish()
 }
 
-// firstRelease has no identities, and only version 1 of the store and the entries.
-const firstRelease = "f46fc80"
+func chooseSeed(t *testing.T) uint64 {
+	seed := uint64(time.Now().UnixNano())
+	fmt.Sscan(os.Getenv("PONTOON_SEED"), &seed)
+	t.Logf("PONTOON_SEED=%d", seed)
+	return seed
+}
 
-// buildRelease returns the path of pontoon-kv as built from a commit of the git history.
-func buildRelease(t *testing.T, commit string) string {
-	build := exec.Command("testdata/build-release.sh", commit)
-	build.Stderr = os.Stderr
-	path, err := build.Output()
-	if err != nil {
-		t.Fatalf("building %s: %v", commit, err)
-	}
-	return strings.TrimSpace(string(path))
+// startFire puts a cluster under its workload.
+func startFire(c *cluster, seed uint64) *fire {
+	f := &fire{c, rand.New(rand.NewPCG(seed, 99)), startWorkload(c, seed), slices.Clone(c.all), map[string]int{}}
+	f.rest(1000, 1500)
+	return f
+}
+
+// finish stops the workload, and checks its history together with every server's data.
+func (f *fire) finish() {
+	f.load.stop()
+	f.recordEveryServer()
+	f.Logf("%d operations, %v", len(f.load.history), f.counts)
+	f.load.check(f.cluster)
 }
 
 func (f *fire) inject(fault fault) {
@@ -179,8 +168,9 @@ func (f *fire) failDisk(p *process, fault string) {
 
 // replace adds a new server, and removes p once the new one votes.
 func (f *fire) replace(p *process) {
+	f.settle()
 	fresh := f.add(os.Args[0])
-	fresh.join(f.members[0])
+	f.listPeers(append(slices.Clone(f.members), fresh))
 	f.start(fresh)
 	hasVote := regexp.MustCompile(regexp.QuoteMeta(fresh.clients) + "@0 (myself,)?(master|slave) ")
 	cl := &client{c: f.cluster, at: f.members[0].clients}
@@ -190,9 +180,10 @@ func (f *fire) replace(p *process) {
 			cl.elsewhere()
 			return false
 		}
-		reply, _, _ := cl.do("RAFT", "REMOVE", fmt.Sprint(p.id))
+		reply, _, _ := cl.do("RAFT", "REMOVE", fmt.Sprint(f.serverID(p)))
 		return reply == "+OK"
 	})
 	p.kill()
 	f.members[slices.Index(f.members, p)] = fresh
+	f.listPeers(f.members)
 }

@@ -27,15 +27,7 @@ var (
 	clientLimitReply = regexp.MustCompile(`^ERR max number of clients reached \(\d+\)$`)
 )
 
-// signatures are errors with which only pontoon-kv replies to the questions of recognizeWithoutProbe. The value is
-// true for those of release 0.1.0.
-var signatures = map[string]bool{
-	`ERR wrong number of arguments for "once"`:         true,
-	"WRONGPASS invalid password":                       true,
-	"ERR wrong number of arguments for 'once' command": false,
-}
-
-// recognize sets r.identity, or fails unless a release of pontoon-kv replies. The first reply must begin within
+// recognize sets r.identity, or fails unless pontoon-kv replies. The first reply must begin within
 // firstReply, and every other wait has limit.
 func (r *remote) recognize(firstReply, limit time.Duration) error {
 	var text strings.Builder
@@ -49,7 +41,7 @@ func (r *remote) recognize(firstReply, limit time.Duration) error {
 	case clientLimitReply.MatchString(rejectionIn(err)):
 		return err
 	case isRejection(err):
-		isServer, lateErr := r.recognizeWithoutProbe(rejectionIn(err), limit)
+		isServer, lateErr := r.recognizeWithoutProbe(limit)
 		if isServer {
 			return nil
 		} else if lateErr != nil {
@@ -68,20 +60,15 @@ func (r *remote) recognize(firstReply, limit time.Duration) error {
 	return fmt.Errorf("%w at %s, which must be a server's -clients address (%s); %s", errOtherProgram, r.at, evidence, proxyAdvice)
 }
 
-// recognizeWithoutProbe follows a rejection of PROBE, which can come from release 0.1.0 or 0.1.1, or from a proxy. Its
-// question changes nothing, and needs no password. It returns an error only if the reply is late.
-func (r *remote) recognizeWithoutProbe(rejection string, limit time.Duration) (isServer bool, err error) {
-	question := []string{"ONCE"}
-	if rejection == "NOAUTH Authentication required." { // 0.1.0 says that to ONCE too
-		question = []string{"AUTH", ""}
-	}
+// recognizeWithoutProbe follows a rejection of PROBE, which can come from a proxy. Its question changes
+// nothing, and needs no password. It returns an error only if the reply is late.
+func (r *remote) recognizeWithoutProbe(limit time.Duration) (isServer bool, err error) {
 	r.conn.expect(limit, 0)
-	err = r.exchange(io.Discard, identityMax, question)
+	err = r.exchange(io.Discard, identityMax, []string{"ONCE"})
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return false, err
 	}
-	r.identity.isFirstRelease, isServer = signatures[rejectionIn(err)]
-	return isServer, nil
+	return rejectionIn(err) == "ERR wrong number of arguments for 'once' command", nil
 }
 
 // parseProbe reads a reply to PROBE, and reports whether it is one.

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os/exec"
@@ -110,21 +109,6 @@ func TestRedisIsAnotherProgram(t *testing.T) {
 	}
 }
 
-// The replies come from the source of those releases. .ci/test-upgrade runs the releases themselves.
-func TestReleasesWithoutProbeAreRecognized(t *testing.T) {
-	s := newLoneServer(t, "")
-	for release, replies := range map[string]map[string]string{
-		"0.1.0":                 {"PROBE": `-ERR unknown command "PROBE"`, "ONCE": `-ERR wrong number of arguments for "once"`},
-		"0.1.0 with a password": {"AUTH ": "-WRONGPASS invalid password", "": "-NOAUTH Authentication required."},
-		"0.1.1":                 {"PROBE": unknownProbe, "ONCE": "-ERR wrong number of arguments for 'once' command"},
-	} {
-		found, err := s.probe(startProgram(t, replying(replies)), nil)
-		if err != nil || found.server != 0 || found.isFirstRelease != strings.HasPrefix(release, "0.1.0") {
-			t.Errorf("%s: got %+v, %v", release, found, err)
-		}
-	}
-}
-
 func TestServerIsRecognizedThroughAProxyThatRejectsProbe(t *testing.T) {
 	for _, password := range []string{"", "secret"} {
 		server := alone(t, password)
@@ -140,35 +124,17 @@ func TestServerIsRecognizedThroughAProxyThatRejectsProbe(t *testing.T) {
 				t.Fatalf("%s, with the password %q: %v", rejection, password, err)
 			}
 			conn.Close()
-			if conn.identity.isFirstRelease {
-				t.Errorf("%s: the server counts as 0.1.0", rejection)
-			}
 		}
 	}
 }
 
-func TestDeclaredAddressMayLeadToAnotherProgramButNotToARedis(t *testing.T) {
-	s := &server{db: newDatabase()}
-	for info, isWrong := range map[string]bool{"HTTP/1.1 400 Bad Request": false, "$22\r\n# Server\r\nexecutable:r": true} {
-		public := "127.0.0.1:1," + startProgram(t, replying(map[string]string{"": info}))
-		o := &options{id: 1, clients: ":2", address: public, givesAddress: true}
-		if problem, isCertain := s.checkOwnAddress(o, public); isCertain != isWrong || (problem != "") != isWrong {
-			t.Errorf("%q: got %q, %v", info, problem, isCertain)
-		}
-	}
-}
-
-func TestOtherProgramIsNeitherAddedNorListed(t *testing.T) {
+func TestOtherProgramIsNotListed(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	first, second, learner := c.all[0], c.all[1], c.all[2]
 	c.lead(first)
 	redis := replying(map[string]string{"PROBE": unknownProbe, "": "-ERR Protocol version is not an integer or out of range"})
-	if _, err := ask(first.clients, access{}, "RAFT", "ADD", "2", second.proxy.address, startProgram(t, redis)); !strings.Contains(fmt.Sprint(err), "another program") {
-		t.Errorf("RAFT ADD: got %v", err)
-	}
-
-	c.expect(first, "RAFT DEMOTE 3", "+OK")
+	c.expect(first, "RAFT DEMOTE "+learner.proxy.address, "+OK")
 	c.expect(learner, "CLUSTER NODES", "myself,slave,nofailover")
 	killAll([]*process{first, second})
 	startProgramAt(t, first.clients, redis)

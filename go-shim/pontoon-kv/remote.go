@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -9,9 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"net"
-	"regexp"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/tidwall/redcon"
@@ -57,7 +54,7 @@ func dialAndWait(limit, firstReply time.Duration, at string, a access) (*remote,
 	}
 	err = r.recognize(firstReply, limit)
 	if err == nil && a.password != "" {
-		err = r.login(limit, a)
+		_, err = r.call(limit, "AUTH", a.password)
 	}
 	if err != nil {
 		r.Close()
@@ -96,14 +93,6 @@ func openRemote(limit time.Duration, at string, secure *tls.Config) (*remote, er
 }
 
 func (r *remote) Close() error { return r.conn.Close() }
-
-func (r *remote) login(limit time.Duration, a access) error {
-	_, err := r.call(limit, "AUTH", a.password)
-	if a.undecoded != "" && strings.HasPrefix(rejectionIn(err), "WRONGPASS") {
-		_, err = r.call(limit, "AUTH", a.undecoded)
-	}
-	return err
-}
 
 // exchange sends a command, and copies a reply of at most size bytes. The caller has set the timeouts.
 func (r *remote) exchange(to io.Writer, size int64, args []string) error {
@@ -158,65 +147,6 @@ func callOnce(at string, a access, limit time.Duration, args ...string) (string,
 	defer conn.Close()
 	return conn.call(limit, args...)
 }
-
-// callUnrecognized is callOnce for a check that looks for a running cluster. If that fails, it tries again without
-// recognize, because a proxy that rejects PROBE can hide a cluster, and missing one can lose writes. The second attempt
-// only adds evidence: its failure does not replace the rejection of a recognized server. The command must change nothing.
-func callUnrecognized(at string, a access, limit time.Duration, args ...string) (string, error) {
-	reply, err := callOnce(at, a, limit, args...)
-	if err != nil && !isDialError(err) {
-		if second, secondErr := callWithoutProbe(at, a, limit, args); secondErr == nil || !isRejection(err) {
-			reply, err = second, secondErr
-		}
-	}
-	return reply, a.withoutPassword(err)
-}
-
-// callWithoutProbe sends a command to any program, which gets the password only if it has rejected the command in RESP.
-// One that calls the password wrong does not get it again. Any other error may pass, as when a proxy's server starts.
-func callWithoutProbe(at string, a access, limit time.Duration, args []string) (string, error) {
-	attempt := func(withPassword bool) (string, error) {
-		conn, err := openRemote(limit, at, a.tls)
-		if err != nil {
-			return "", err
-		}
-		defer conn.Close()
-		if withPassword {
-			if err := conn.login(limit, a); err != nil {
-				return "", err
-			}
-		}
-		return conn.call(limit, args...)
-	}
-	reply, err := attempt(false)
-	if !isRejection(err) || a.password == "" {
-		return reply, err
-	}
-	rejections := cmp.Or(a.rejections, new(sync.Map))
-	if earlier, ok := rejections.Load(at); ok {
-		return "", earlier.(error)
-	}
-	reply, err = attempt(true)
-	if wrongPassword.MatchString(rejectionIn(err)) {
-		rejections.Store(at, err)
-	}
-	return reply, err
-}
-
-var wrongPassword = regexp.MustCompile(`^(WRONGPASS|ERR invalid password)`) // the second is from Redis before version 6
-
-// withoutPassword reduces a rejection to its code if it may quote the password. Redis does so for an unknown AUTH, but
-// shortens a long password and replaces line breaks, so the name of that command is enough.
-func (a access) withoutPassword(err error) error {
-	code, text, _ := strings.Cut(rejectionIn(err), " ")
-	start := a.password[:min(len(a.password), 16)]
-	if start != "" && (strings.Contains(text, start) || authWord.MatchString(text)) {
-		return resp.Error(code + " in reply to AUTH")
-	}
-	return err
-}
-
-var authWord = regexp.MustCompile(`(?i)\bauth\b`)
 
 // isRejection reports whether an error is the reply of a server.
 func isRejection(err error) bool { return errors.As(err, new(resp.Error)) }

@@ -1,54 +1,44 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"testing"
 )
 
-// These tests follow the manual's steps for a lost disk with -id, -bootstrap and -join.
+// These tests follow the manual's steps for a lost disk.
 
-// successorOf prepares a server with a new ID and an empty directory, at the addresses of a lost one.
-func (c *cluster) successorOf(lost, member *process) *process {
-	p := c.add(os.Args[0])
-	p.proxy.listener.Close()
-	p.listen, p.proxy, p.clients = lost.listen, lost.proxy, lost.clients
-	p.join(member)
-	return p
-}
-
-func TestOlderFlagsReplaceADiskUnderANewID(t *testing.T) {
+func TestEmptyDirectoryReplacesAMemberUnderANewID(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
-	first, lost, third := c.all[0], c.all[1], c.all[2]
+	first, lost := c.all[0], c.all[1]
 	c.expect(first, "SET paid yes", "+OK")
-	c.settleAll(c.all)
+	before := c.serverID(lost)
 	lost.kill()
 
-	c.expect(first, fmt.Sprint("RAFT REMOVE ", lost.id), "+OK")
-	fresh := c.successorOf(lost, first)
-	c.start(fresh)
-	c.settleAll([]*process{first, third, fresh})
+	c.must(os.RemoveAll(lost.folder))
+	c.start(lost)
+	c.settleAll(c.all)
+	if c.serverID(lost) == before {
+		t.Errorf("the new disk has the ID %d again", before)
+	}
 
 	first.kill()
-	c.lead(fresh)
-	c.expect(fresh, "GET paid", "yes")
+	c.lead(lost)
+	c.expect(lost, "GET paid", "yes")
 }
 
-func TestOlderFlagsReplaceOneOfTwoDisksByARecovery(t *testing.T) {
+func TestRecoveryReplacesOneOfTwoDisks(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	survivor, lost := c.all[0], c.all[1]
 	c.expect(lost, "SET paid yes", "+OK")
 	killAll(c.all)
 
+	c.must(os.RemoveAll(lost.folder))
 	c.must(recoverCommand([]string{survivor.folder}))
-	survivor.flags = []string{"-address", survivor.address()}
-	c.start(survivor)
-	fresh := c.successorOf(lost, survivor)
-	c.start(fresh)
-	c.settleAll([]*process{survivor, fresh})
+	c.startAll([]*process{lost, survivor})
+	c.settleAll(c.all)
 
-	c.lead(fresh)
-	c.expect(fresh, "GET paid", "yes")
+	c.lead(lost)
+	c.expect(lost, "GET paid", "yes")
 }

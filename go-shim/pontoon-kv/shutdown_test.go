@@ -13,7 +13,7 @@ import (
 // terminate sends SIGTERM to a server that is up, and expects a clean exit.
 func (c *cluster) terminate(p *process) {
 	c.Helper()
-	c.expect(p, "INFO", fmt.Sprintf("pontoon_id:%d\r\n", p.id))
+	c.expect(p, "INFO", "pontoon_id:")
 	p.signal(syscall.SIGTERM)
 	c.until(fmt.Sprintf("server %d exits", p.id), p.hasExited)
 	if state := p.command.ProcessState; !state.Success() {

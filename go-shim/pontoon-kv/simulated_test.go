@@ -42,7 +42,7 @@ func simulateServers(t *testing.T, count int, snapshotTime time.Duration, test f
 		c.Network.SetLinks(rafttest.Link{Delay: 5 * time.Millisecond})
 		c.StartAll()
 		for _, s := range c.servers {
-			c.Until("a cluster ID", s.isUpgraded)
+			c.Until("a cluster ID", s.hasClusterID)
 		}
 		test(c)
 	})

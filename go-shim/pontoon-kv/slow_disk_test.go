@@ -43,7 +43,7 @@ func startThrottled(c *rafttest.Cluster, storage throttledStorage, configure fun
 		return node, err
 	}
 	c.StartAll()
-	c.Until("a cluster ID", s.isUpgraded)
+	c.Until("a cluster ID", s.hasClusterID)
 	return s
 }
 

@@ -111,15 +111,5 @@ func (d Dir) ID() (uint64, error) {
 	return id, nil
 }
 
-// CheckID rejects another server's directory. Two servers with one ID and a log each can both be
-// elected, which loses acknowledged writes.
-func (d Dir) CheckID(id uint64) error {
-	known, err := d.ID()
-	if known != 0 && known != id {
-		return fmt.Errorf("%s belongs to server %d: give server %d a directory of its own", d, known, id)
-	}
-	return err
-}
-
 // Sync makes a file, or the entries of a directory, durable.
 func Sync(path string) error { return snapdir.SyncDir(path) }

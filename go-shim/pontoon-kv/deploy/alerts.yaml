@@ -119,9 +119,8 @@ groups:
         for: 1m
         annotations:
           description: >-
-            /health has the details. The label reason is client_address if clients are redirected to a wrong address
-            for this server, client_certificate if another member's certificate for clients is invalid,
-            other_cluster if -join names a server of another cluster, or memory if the data is near -max-memory.
+            /health has the details. The label reason is client_certificate if another member's certificate for
+            clients is invalid, or memory if the data is near -max-memory.
       - alert: PontoonClockSkew
         expr: pontoon_kv_clock_skew_seconds > 1
         for: 1m

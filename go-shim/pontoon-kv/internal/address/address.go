@@ -1,4 +1,4 @@
-// Package address parses every address, server ID and member list that pontoon-kv is given.
+// Package address parses every address that pontoon-kv is given.
 //
 // A member's address is "LISTEN,CLIENTS": where other servers reach it, and where clients do. A valid
 // address is returned as it was written, so that it equals the one that an earlier release stored.
@@ -168,17 +168,4 @@ func HasWildcard(pair string) bool {
 func IsLoopback(endpoint string) bool {
 	host, _ := Split(endpoint)
 	return host == "localhost" || net.ParseIP(host).IsLoopback()
-}
-
-// IsLocal reports whether an endpoint's host resolves to an interface of this machine.
-func IsLocal(endpoint string) bool {
-	host, _ := Split(endpoint)
-	found, _ := net.LookupIP(host)
-	own, _ := net.InterfaceAddrs()
-	return slices.ContainsFunc(found, func(ip net.IP) bool {
-		return ip.IsLoopback() || slices.ContainsFunc(own, func(a net.Addr) bool {
-			network, ok := a.(*net.IPNet)
-			return ok && network.IP.Equal(ip)
-		})
-	})
 }

@@ -57,34 +57,18 @@ func TestEndpointIsAcceptedOrItsMistakeNamed(t *testing.T) {
 	}
 }
 
-func TestMemberListIsAcceptedOrItsMistakeNamed(t *testing.T) {
-	const two = "[{1 a:1,a:2 false } {2 b:1,b:2 false }]"
+func TestPairIsAcceptedOrItsMistakeNamed(t *testing.T) {
 	for input, want := range map[string]string{
-		"1=a:1,a:2 2=b:1,b:2":                 two,
-		"\ufeff1=a:1,a:2\r\n\t02=b:1,b:2\r\n": two,
-		"1 = a:1, a:2\u00a02 = b:1 , b:2":     two,
-		"1=:1,lb:2 2=:3,lb:2":                 "[{1 :1,lb:2 false } {2 :3,lb:2 false }]",
-		"1=a:1,a:2,2=b:1,b:2":                 `error: by spaces, each as ID=LISTEN,CLIENTS: "1=a:1,a:2 2=b:1,b:2"`,
-		"1=a:1,a:2, 2=b:1,b:2":                "error: by spaces",
-		"1=a:1,a:2; 2=b:1,b:2":                "error: by spaces",
-		"1=a:1,2=b:1":                         "error: by spaces",
-		"1=a:1,a:2,":                          "error: two addresses",
-		"1=a:1,a:2;":                          "error: separators",
-		"1=a:1 2=b:1":                         "error: two addresses",
-		"1=a,a 2=b,b":                         "error: port is missing",
-		"1=a:1,6379":                          "error: host is missing",
-		"1=http://a:1,a:2":                    "error: scheme",
-		`"1=a:1,a:2"`:                         "error: quotation marks",
-		"a:1,a:2":                             "error: ID is missing",
-		"node1=a:1,a:2":                       "error: not a server ID",
-		"0=a:1,a:2":                           "error: above 0",
-		"1=a:1,a:1":                           "error: a port each",
-		"1=a:1,a:2 1=b:1,b:2":                 "error: two members have ID 1",
-		"1=a:1,a:2 2=a:1,b:2":                 "error: both have the address a:1",
-		"1=a:1,a:2 2=a:2,a:3":                 "error: both have the address a:2",
-		" \n":                                 "error: empty",
+		"a:1,a:2":                  "a:1,a:2",
+		"\ufeffa:1 ,\u00a0a:2\r\n": "a:1,a:2",
+		"a:1,a:2,":                 "error: two addresses",
+		"a:1":                      "error: two addresses",
+		"a:1,a:2;":                 "error: separators",
+		"a,a":                      "error: port is missing",
+		"a:1,6379":                 "error: host is missing",
+		"a:1,a:1":                  "error: a port each",
 	} {
-		got, err := Members(input)
+		got, err := Pair(input)
 		expect(t, input, want, got, err)
 	}
 }
