@@ -53,7 +53,8 @@ func (c *Config) inspect() (hook.StorageInfo, error) {
 			"keep it until the cluster serves, and start with an empty directory", ErrWrongAddress, c.Dir)
 	case !c.matches(raftAddress(info.Address)):
 		stored := raftAddress(info.Address)
-		err = fmt.Errorf("%w: %s belongs to %s, and this server is at %s: %s", ErrWrongAddress, c.Dir, stored, c.Address, adviseOnAddress(stored, info.IsOnlyVoter))
+		advice := adviseOnAddress(stored, info.IsOnlyVoter)
+		err = fmt.Errorf("%w: %s belongs to %s, and this server is at %s: %s", ErrWrongAddress, c.Dir, stored, c.Address, advice)
 	}
 	if err == nil {
 		err = c.checkLearner(info)

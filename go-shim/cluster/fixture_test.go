@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -96,6 +97,18 @@ func TestRemedyForAMissingFileFSMWorksAtANewAddress(t *testing.T) {
 		s.start("y")
 		s.settle("xy")
 		s.write("y")
+	})
+}
+
+func TestOnlyVoterWithAStoredWildcardOpensAfterTheAdvisedRecovery(t *testing.T) {
+	openDurableFixture(t, func(s *site) {
+		_, err := datadir.Dir(s.dir("a")).Recover(0, "0.0.0.0:7001") // cluster.Recover rejects a wildcard
+		s.must(err)
+		s.is(s.open("a"), cluster.ErrWrongAddress, "no server can have the stored address, so recover the directory first")
+		s.must(cluster.Recover(s.dir("a"), address("a")))
+		s.start("a")
+		s.settle("a")
+		s.write("a")
 	})
 }
 

@@ -45,8 +45,9 @@ func TestClockSkewCostsOnceAndIsReported(t *testing.T) {
 		c.lead(right)
 		checkLoss()
 	}
+	warning := fmt.Sprintf("clock of server %d is 1h0m0s ahead", c.serverID(fast))
 	c.until("the skew is reported", func() bool {
-		return strings.Contains(c.output(right), fmt.Sprintf("clock of server %d is 1h0m0s ahead", c.serverID(fast))) && strings.HasPrefix(get(status, "/health"), "warning: the clock of server") &&
+		return strings.Contains(c.output(right), warning) && strings.HasPrefix(get(status, "/health"), "warning: the clock of server") &&
 			strings.Contains(get(status, "/metrics"), "pontoon_kv_clock_skew_seconds 3")
 	})
 

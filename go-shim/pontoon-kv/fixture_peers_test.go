@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net"
 	"net/http"
@@ -23,12 +24,16 @@ import (
 )
 
 // fixtureDirs returns copies of a fixture's data directories. testdata/write-fixture.py describes their kinds.
-func fixtureDirs(t *testing.T, name string) []string {
+func fixtureDirs(t *testing.T, name string) (dirs []string) {
 	root := unpackFixture(t, name)
-	if dirs, _ := filepath.Glob(filepath.Join(root, "[1-9]")); len(dirs) > 0 {
-		return dirs
+	numbered, _ := fs.Glob(os.DirFS(root), "[1-9]")
+	if len(numbered) == 0 {
+		return []string{root}
 	}
-	return []string{root}
+	for _, number := range numbered {
+		dirs = append(dirs, filepath.Join(root, number))
+	}
+	return dirs
 }
 
 // routes is a dialer that leads each stored address to a port of this test, because the stored port may be in use.

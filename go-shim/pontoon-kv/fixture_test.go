@@ -71,7 +71,8 @@ func loadDatabase(t *testing.T, dir string) (*database, raft.State) {
 	}
 	defer disk.Close()
 	db := newDatabase()
-	node, err := raft.New(raft.Config{ID: info.ID, SnapshotDir: filepath.Join(dir, "snapshots")}, db, disk.Group(1), (&transport.Network{}).Endpoint(info.ID))
+	config := raft.Config{ID: info.ID, SnapshotDir: filepath.Join(dir, "snapshots")}
+	node, err := raft.New(config, db, disk.Group(1), (&transport.Network{}).Endpoint(info.ID))
 	if err != nil {
 		t.Fatal(err)
 	}

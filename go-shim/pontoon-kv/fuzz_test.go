@@ -112,7 +112,8 @@ func FuzzText(f *testing.F) {
 		}
 		r := &remote{conn: &pacedConn{Conn: arrivedConn{closed, strings.NewReader(input), io.Discard}}}
 		r.replies = resp.NewReader(r.conn)
-		if r.recognize(timeout, timeout) == nil && r.identity == (probed{}) && !strings.Contains(input, "'once'") && !strings.Contains(input, "0000000000000000") {
+		hasProof := strings.Contains(input, "'once'") || strings.Contains(input, nodeName(0)[:16]) // PROBE may return zeros
+		if r.recognize(timeout, timeout) == nil && r.identity == (probed{}) && !hasProof {
 			t.Error("it passes for a server without an identity or the reply to ONCE")
 		}
 	})

@@ -126,7 +126,8 @@ func TestPasswordFileWithAByteOrderMarkGivesItsTextAndAWarning(t *testing.T) {
 		c.listPeers(c.all)
 		c.start(p, "-password-file", c.path("password", 0))
 		c.expect(p, "AUTH secret", "+OK")
-		if _, err := ask(p.clients, access{password: content[:len(content)-2]}, "PING"); hasWarning != strings.HasPrefix(rejectionIn(err), "WRONGPASS") {
+		_, err := ask(p.clients, access{password: content[:len(content)-2]}, "PING")
+		if hasWarning != strings.HasPrefix(rejectionIn(err), "WRONGPASS") {
 			t.Errorf("%q: a client that sends the file's bytes gets %v", content, err)
 		}
 		if output := c.output(p); strings.Contains(output, "gets WRONGPASS") != hasWarning {

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -149,8 +150,8 @@ func (f *fire) restartBehind(p *process, next build, leader *process) {
 	defer cl.hangUp()
 	f.until("the leader has compacted its log", func() bool {
 		cl.do("SET", "padding", strings.Repeat("p", 10_000))
-		files, _ := filepath.Glob(filepath.Join(leader.folder, "snapshots", "*.snapshot"))
-		return len(files) > 0 && filepath.Base(files[0]) > fmt.Sprintf("%020d", behind)
+		files, _ := fs.Glob(os.DirFS(filepath.Join(leader.folder, "snapshots")), "*.snapshot")
+		return len(files) > 0 && files[0] > fmt.Sprintf("%020d", behind)
 	})
 	p.program, p.flags = next.program, next.flags
 	f.start(p)
