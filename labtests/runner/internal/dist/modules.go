@@ -47,6 +47,14 @@ func publishModules(o options) error {
 	return nil
 }
 
+// rootImports is a file for go-shim's root package, which has no code of its own. Without it, go get
+// pontoon.dev/go-shim would leave the module's dependency out of go.sum, and the next build would fail.
+const rootImports = `package shim
+
+// This import makes go get of the module's path also fetch the module's dependencies.
+import _ "pontoon.dev/go-shim/internal/textfile"
+`
+
 // moduleFiles returns a module's files without its tests, with the licence and,
 // for go-shim, the library of each platform.
 func moduleFiles(o options, dir string) (contents, error) {
@@ -63,6 +71,7 @@ func moduleFiles(o options, dir string) (contents, error) {
 	if dir != "go-shim" {
 		return files, nil
 	}
+	files["dependencies.go"] = []byte(rootImports)
 	// These describe the checkout's own build of the library. Outside a clone, git does not list them as ignored.
 	delete(files, "internal/core/lib/hash.go")
 	delete(files, "internal/core/lib/pontoon_musl.h")
