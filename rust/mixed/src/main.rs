@@ -4,6 +4,7 @@
 mod cluster;
 mod history;
 mod server;
+mod wipes;
 
 use std::process::ExitCode;
 
@@ -37,6 +38,7 @@ fn main() -> ExitCode {
         eprintln!("pontoon-mixed takes a range of seeds, such as 0..2000");
         return ExitCode::from(2);
     };
+    wipes::check_all();
     let (mut total, mut failures) = (Counts::default(), 0);
     for seed in seeds.clone() {
         match std::panic::catch_unwind(|| Cluster::new(seed, total).run()) {
