@@ -27,14 +27,7 @@ impl Disk {
     /// # Errors
     /// The core rejects the configuration or the disk.
     pub fn start(&self, config: Config, storage_id: Option<u64>, now_ms: u64) -> Result<Raft, ConfigError> {
-        if let Some(storage_id) = storage_id {
-            #[allow(
-                deprecated,
-                reason = "callers may use `receive`, which the newer constructor rejects"
-            )]
-            return Raft::with_identity(config, self.0.clone(), storage_id, now_ms);
-        }
-        let mut raft = Raft::restore(config, self.0.clone(), now_ms)?;
+        let mut raft = Raft::restore_outline(config, self.0.clone().into(), storage_id, now_ms)?;
         if let Some(snapshot) = self.0.snapshot.clone().filter(|snapshot| snapshot.index > 0) {
             assert_eq!(
                 raft.next_apply(0),

@@ -135,8 +135,10 @@ impl pontoon_lab::Raft for Server {
             (0..host.servers() as u64).collect(),
             host.random(0..u64::MAX),
         );
-        #[allow(deprecated, reason = "the lab's service loads the stored snapshot itself")]
-        let core = Raft::new(config, restored, now_ms(host)).expect("the saved state is consistent");
+        let mut core = Raft::restore(config, restored, now_ms(host)).expect("the saved state is consistent");
+        if state.snapshot_index > 0 {
+            let _ = core.next_apply(0); // the lab's service loads the stored snapshot itself
+        }
         Server {
             core,
             state,

@@ -55,18 +55,15 @@ fn restore_returns_the_stored_snapshot_once_and_first() {
 
 /// Without labels, a server with an identity would run and detect nothing.
 #[test]
-#[allow(deprecated)]
-fn plain_receive_is_rejected_only_after_the_new_constructor() {
+fn a_server_with_an_identity_rejects_plain_receive() {
     let envelope = Envelope {
         from: 2,
         to: 1,
         message: append(1).message.into_message(),
     };
-    let mut new = Raft::restore_with_identity(config(), stored(), 9, 0).unwrap();
-    let error = new.receive(0, 0, envelope.clone()).unwrap_err();
+    let mut raft = Raft::restore_with_identity(config(), stored(), 9, 0).unwrap();
+    let error = raft.receive(0, 0, envelope).unwrap_err();
     assert!(error.to_string().contains("receive_labelled"), "{error}");
-    let mut old = Raft::with_identity(config(), stored(), 9, 0).unwrap();
-    assert_eq!(old.receive(0, 0, envelope), Ok(()));
 }
 
 #[test]
@@ -106,17 +103,4 @@ fn a_leaders_snapshot_replaces_a_stored_one_that_was_not_taken() {
     assert!(raft.take_work(0).is_some());
     raft.work_done(0);
     assert_eq!(applies(&mut raft), [Apply::Snapshot(newer)]);
-}
-
-/// A caller of these constructors may have a state machine on disk that is newer than the snapshot.
-/// It makes the same calls as one that overlooked the snapshot, and the snapshot would roll it back.
-#[test]
-#[allow(deprecated)]
-fn new_and_with_identity_start_after_the_stored_snapshot() {
-    let plain = Raft::new(config(), stored(), 0);
-    let with_identity = Raft::with_identity(config(), stored(), 9, 0);
-    for mut raft in [plain.unwrap(), with_identity.unwrap()] {
-        assert_eq!(raft.status().delivered_index, 2);
-        assert_eq!(applies(&mut raft), [committed_entries()]);
-    }
 }
