@@ -67,7 +67,10 @@ fn the_labelled_format_stays_readable() {
     let (envelope, label) = decode_labelled(LABELLED).unwrap();
     assert_eq!(envelope, append(Vec::new()));
     assert!(matches!(label, Label::Present(_)));
-    assert_eq!(encoded_with(&envelope, &label), LABELLED);
+    // Today's encoding adds the commit index and one unconfirmed server, as three records.
+    let encoded = encoded_with(&envelope, &label);
+    assert_eq!(encoded.len(), LABELLED.len() + 3 * 25);
+    assert_eq!(decode_labelled(&encoded).unwrap(), (envelope, label));
     for len in 0..LABELLED.len() {
         assert!(
             matches!(decode_labelled(&LABELLED[..len]), Err(Failure::Decode(_))),
