@@ -86,7 +86,7 @@ impl Room {
         Room {
             words,
             null,
-            good: !null && (known..=4096).contains(&size),
+            good: !null && size == known,
         }
     }
 
@@ -104,18 +104,12 @@ impl Room {
 
     /// Outputs are written on success only, and nothing around them ever is.
     pub(super) fn check<T: raw::Sized>(&self, size: u64, ok: bool) {
-        let known = size_of::<T>() / 8;
         assert_eq!(self.words[0], size, "struct_size of {}", T::NAME);
         let end = match ok && self.good {
             true => size as usize / 8,
             false => 1,
         };
-        let (inside, outside) = self.words.split_at(end);
-        assert!(
-            inside.iter().skip(known).all(|&word| word == 0),
-            "the tail of {}",
-            T::NAME
-        );
+        let outside = &self.words[end..];
         assert!(outside.iter().all(|&word| word == UNTOUCHED), "around {}", T::NAME);
     }
 

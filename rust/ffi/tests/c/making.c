@@ -112,27 +112,25 @@ static void contradictions(void) {
 static void larger_structs(void) {
     struct {
         PontoonConfig config;
-        uint64_t later[2];
+        uint64_t later;
     } larger;
     struct {
         PontoonState state;
-        uint64_t later[2];
-        uint64_t beyond;
+        uint64_t later;
     } state;
+    char error[256];
     PontoonNode node = 0;
     memset(&larger, 0, sizeof larger);
     larger.config = config_of(1, voters, 3);
-    larger.config.struct_size = sizeof larger;
-    larger.later[1] = 1;
-    CHECK_STATUS(PONTOON_ERR_STRUCT_SIZE, pontoon_make(&larger.config, NULL, 0, &node, NULL, 0));
-    larger.later[1] = 0;
     OK(pontoon_make(&larger.config, NULL, 0, &node, NULL, 0));
     memset(&state, 0xff, sizeof state);
-    state.state.struct_size = sizeof state - sizeof state.beyond;
-    OK(pontoon_get_state(node, &state.state));
-    CHECK(state.state.struct_size == sizeof state - sizeof state.beyond && state.state.id == 1);
-    CHECK(state.later[0] == 0 && state.later[1] == 0 && state.beyond == UINT64_MAX);
+    state.state.struct_size = sizeof state;
+    CHECK_STATUS(PONTOON_ERR_STRUCT_SIZE, pontoon_get_state(node, &state.state));
+    CHECK(state.state.id == UINT64_MAX && state.later == UINT64_MAX);
     OK(pontoon_free(node));
+    larger.config.struct_size = sizeof larger;
+    CHECK_STATUS(PONTOON_ERR_STRUCT_SIZE, pontoon_make(&larger.config, NULL, 0, &node, error, sizeof error));
+    CHECK(strstr(error, "compile against the header of this library") != NULL);
 }
 
 int main(void) {
