@@ -195,5 +195,5 @@ pub use discarded::DiscardedEnd;
 pub use error::Error;
 pub use files::{File, Folder};
 pub use format::Format;
-pub use report::{GroupReport, Report, check, check_with_end};
+pub use report::{GroupReport, Report, check};
 pub use store::{Location, Locator, Options, Store, StoredEntries};

@@ -12,7 +12,8 @@ use crate::group::Group;
 use crate::recovery;
 use crate::store::open_to_read;
 
-/// A summary of a store, from [`check`]. Its `Display` text has one line for each Raft group.
+/// A summary of a store, from [`check`]. Its `Display` text has one line for each Raft group, and a
+/// warning if the end of the log is unreadable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
     /// The store's directory.
@@ -25,6 +26,8 @@ pub struct Report {
     pub last_record: u64,
     /// A summary of each Raft group in the store, in ascending order of group number.
     pub groups: Vec<GroupReport>,
+    /// The unreadable end of the log that opening the store would discard.
+    pub discarded_end: Option<DiscardedEnd>,
 }
 
 /// A summary of one Raft group's stored state.
@@ -51,18 +54,10 @@ pub struct GroupReport {
 /// The same errors as [`Store::open`](crate::Store::open), such as [`Error::Damaged`] for a corrupt
 /// store.
 pub fn check(folder: impl AsRef<Path>) -> Result<Report, Error> {
-    check_with_end(folder).map(|(report, _)| report)
-}
-
-/// Like [`check`], but also returns the unreadable end of the log that opening the store would discard.
-///
-/// # Errors
-/// As for [`check`].
-pub fn check_with_end(folder: impl AsRef<Path>) -> Result<(Report, Option<DiscardedEnd>), Error> {
     let (directory, manifest) = open_to_read(folder.as_ref())?;
     let _ = recovery::evict(&directory, &manifest.segments);
     let log = recovery::read(&directory, &manifest)?;
-    let report = Report {
+    Ok(Report {
         folder: directory.name(),
         segments: manifest.segments.len(),
         bytes: manifest.segments.iter().map(|segment| segment.bytes).sum(),
@@ -72,8 +67,8 @@ pub fn check_with_end(folder: impl AsRef<Path>) -> Result<(Report, Option<Discar
             .iter()
             .map(|(&group, state)| GroupReport::new(group, state))
             .collect(),
-    };
-    Ok((report, log.discarded_end))
+        discarded_end: log.discarded_end,
+    })
 }
 
 impl GroupReport {
@@ -97,7 +92,10 @@ impl fmt::Display for Report {
             "{}: in order. Records so far: {}. Segments: {segments}, {mib:.1} MiB.",
             self.folder, self.last_record
         )?;
-        self.groups.iter().try_for_each(|group| writeln!(f, "{group}"))
+        self.groups.iter().try_for_each(|group| writeln!(f, "{group}"))?;
+        self.discarded_end
+            .iter()
+            .try_for_each(|end| writeln!(f, "Warning: {end}."))
     }
 }
 
