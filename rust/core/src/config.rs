@@ -63,10 +63,8 @@ pub struct Config {
     /// servers' clock rates differ by less than 10%. It requires [`Profile::Service`].
     ///
     /// A server with this setting promises to withhold its vote for `election_timeout_ms_min`, and a
-    /// lease lasts for 90% of what a majority has promised. Two conditions remain:
-    /// - A restart forgets the promise. To lower the timeout or turn this setting off, keep the server
-    ///   stopped for its old `election_timeout_ms_min`.
-    /// - While any server runs a release before 0.1.5, both settings must be the same on all servers.
+    /// lease lasts for 90% of what a majority has promised. A restart forgets the promise. To lower
+    /// the timeout or turn this setting off, keep the server stopped for its old `election_timeout_ms_min`.
     pub read_lease: bool,
     /// The number of events that are kept for [`Raft::take_events`](crate::Raft::take_events). If
     /// there are more, the oldest are lost. 0 records none, and costs nothing.

@@ -2,8 +2,7 @@
 //!
 //! The time travels in bits 48 to 62 of an AppendEntries' sequence number, because the messages cannot
 //! gain a field. A leader that uses leases puts its own promise there, and the follower lowers it to
-//! its promise in the reply. A release before 0.1.5 sends 0 as a leader, and gets its number back. As a
-//! follower it returns any number unchanged, so it is taken to promise as much as the leader.
+//! its promise in the reply.
 //!
 //! The 48 bits that count the requests last for eight years without a restart, at a million per second.
 

@@ -73,7 +73,7 @@ fn rule_88_a_lower_promise_after_a_restart_ends_the_lease() {
     assert_eq!(lease_ms(&mut trio), 0);
 }
 
-/// A leader of an earlier release asks for no promise, and compares the whole number.
+/// A leader without leases asks for no promise, and compares the whole number.
 #[test]
 fn a_request_without_a_time_gets_its_number_back() {
     let mut trio = cluster(500, true);

@@ -29,7 +29,7 @@
 //! append, a cut and a drop by looking at those records alone.
 //!
 //! The header has no room for a commit index. Instead, the record of a committed membership change has
-//! its payload's variant as a three-byte integer. Releases before 0.1.5 read that like the short form.
+//! its payload's variant as a three-byte integer.
 //!
 //! Digests are XXH3-64. Version 1 has the same layout with [`Format::V1`]'s checksum. It is
 //! decoded, and the next change stores the whole state as version 2.

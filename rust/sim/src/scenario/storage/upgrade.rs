@@ -135,8 +135,7 @@ impl Scenario {
         }
     }
 
-    /// `docs/reference/older-releases.md` allows no new voter from the first upgraded server until the
-    /// cluster has its ID.
+    /// The operator adds no voter from the first server with an identity until the cluster has its ID.
     pub(in crate::scenario) fn upgrade_forbids_new_voters(&self, cluster: &Cluster) -> bool {
         let identities = self.plan.setup.service.identities;
         let has_begun = cluster.is_upgraded && cluster.has_identities();
