@@ -142,7 +142,11 @@ func (m *module) writeModfile(shim, to string) error {
 		return err
 	}
 	// Complete what the modules above need, and see that all of it is there.
-	_, err := goCommand(m.root, "list", "-mod=mod", "-modfile="+modfile, "-deps", raftPath)
+	if _, err := goCommand(m.root, "list", "-mod=mod", "-modfile="+modfile, "-deps", raftPath); err != nil {
+		return err
+	}
+	// Pontoon's requirements can raise the versions of modules that the program imports itself.
+	_, err := goCommand(m.root, "list", "-mod=mod", "-modfile="+modfile, "-e", "-deps", "-test", "./...")
 	return err
 }
 

@@ -118,3 +118,17 @@ func TestWithoutCgo(t *testing.T) {
 		t.Errorf("run said %v", err)
 	}
 }
+
+func TestProgramWithAnOlderVersionOfPontoonsDependencyBuilds(t *testing.T) {
+	dir := write(t, "main.go", program, "text.go", "package main\n\nimport _ \"golang.org/x/text/transform\"\n",
+		"go.mod", head+"require go.etcd.io/raft/v3 v3.6.0\n\nrequire golang.org/x/text v0.14.0\n")
+	if _, err := goCommand(dir, "mod", "tidy"); err != nil {
+		t.Fatal(err)
+	}
+	if said, err := run(dir); err != nil {
+		t.Fatal(said, err)
+	}
+	if _, err := goCommand(dir, "build", "-modfile=.pontoon/go.mod", "-o", "program", "."); err != nil {
+		t.Error(err)
+	}
+}
