@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"pontoon.dev/labrun/benchreport"
@@ -29,13 +30,6 @@ const (
 
 func withRecoveryTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, recoveryTimeout, fmt.Errorf("no leader, or a member does not reply, after %v", recoveryTimeout))
-}
-
-func plural(n int, noun string) string {
-	if n > 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(n, " ", noun)
 }
 
 func (m *member) logFile() string { return filepath.Join(m.dir, "log") }
@@ -70,7 +64,8 @@ func killRounds(ctx context.Context, o *options) error {
 	}
 	c.stop()
 	fmt.Printf("%s of kill -9, %s installed, %d writes, none lost; a restarted member served after %.1f s (median), %.1f s at worst\n",
-		plural(o.kills, "round"), plural(snapshots, "snapshot"), writes.total.Load(), benchreport.Median(delays), slices.Max(delays))
+		english.Plural(o.kills, "round", ""), english.Plural(snapshots, "snapshot", ""),
+		writes.total.Load(), benchreport.Median(delays), slices.Max(delays))
 	return nil
 }
 
