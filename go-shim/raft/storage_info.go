@@ -20,6 +20,22 @@ func describeStorage(storage Storage) *describedStorage {
 	return &describedStorage{Storage: storage, Info: storageinfo.Of(storage)}
 }
 
+// acquire takes the storage's lock, or fails if a node runs on the storage.
+func (s *describedStorage) acquire() error {
+	if !s.Lock.Acquire() {
+		return fmt.Errorf("%w: another node runs on this storage: stop it first, or give each node its own Memory or Disk.Group number", ErrConfig)
+	}
+	return nil
+}
+
+// finishWithStorage frees the storage's lock once the node has stopped and its last write has ended.
+func (r *replica) finishWithStorage() {
+	if r.err != nil && !r.writer.isBusy {
+		r.storageLock.Finish()
+		r.storageLock = nil
+	}
+}
+
 // loadOutline returns the content of the storage. If the log stays on disk, each run of committed commands
 // is one entry, with the index of the last. Unlike with Load, an entry's position then does not give its index.
 func (s *describedStorage) loadOutline() (stored Stored, err error) {
