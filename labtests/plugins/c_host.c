@@ -57,7 +57,7 @@ static int on_persist(void *context, const PontoonStored *change) {
   PontoonLabBytes snapshot = to_lab(change->whole_snapshot);
   bool is_snapshot_new = change->snapshot.index != 0;
   lab->persist(to_lab(change->whole_state), is_snapshot_new ? &snapshot : NULL);
-  return 0;
+  return PONTOON_DONE;
 }
 
 static void on_send(void *context, const PontoonMessage *message) {
@@ -73,10 +73,11 @@ static void on_send(void *context, const PontoonMessage *message) {
   free(request);
 }
 
-static void on_apply(void *context, const PontoonApply *apply) {
+static int on_apply(void *context, const PontoonApply *apply) {
   const PontoonSnapshot *snapshot = &apply->snapshot;
   if (snapshot->index != 0) lab->apply_snapshot(snapshot->index, snapshot->term, to_lab(snapshot->data));
   for (size_t i = 0; i < apply->entries_len; i++) lab->apply(apply->entries[i].index, to_lab(apply->entries[i].data));
+  return PONTOON_DONE;
 }
 
 /* Does all pending work, and returns the time of the next tick. */
@@ -102,10 +103,16 @@ static void *make(const PontoonLabHost *callbacks, uint32_t me, uint32_t servers
                           .seed = seed,
                           .profile = PONTOON_PROFILE_LAB,
                           .whole_state = 1};
-  PontoonStored stored = {.struct_size = sizeof stored, .whole_state = from_lab(state), .whole_snapshot = from_lab(snapshot)};
+  PontoonStored stored = {
+      .struct_size = sizeof stored, .is_loaded = 1, .whole_state = from_lab(state), .whole_snapshot = from_lab(snapshot)};
   char error[1024];
   if (pontoon_make(&config, &stored, now / NS_PER_MS, &s->node, error, sizeof error) != PONTOON_OK) fail(error);
   free(voters);
+  /* The stored snapshot comes first. In the labs, the service loads that itself. */
+  PontoonApply skipped = {.struct_size = sizeof skipped};
+  PontoonState restored = {.struct_size = sizeof restored};
+  check(s, pontoon_get_state(s->node, &restored));
+  if (restored.snapshot_index != 0) check(s, pontoon_apply(s->node, 0, &skipped));
   return s;
 }
 

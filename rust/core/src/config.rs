@@ -69,6 +69,17 @@ pub struct Config {
     /// The number of events that are kept for [`Raft::take_events`](crate::Raft::take_events). If
     /// there are more, the oldest are lost. 0 records none, and costs nothing.
     pub trace_events: usize,
+    /// Turns off the server's identity: the storage ID and cluster ID that it keeps in its log, and sends in
+    /// each message's [`Label`](crate::Label). Without them, a server that starts with an empty storage, or with
+    /// another server's or cluster's, goes unnoticed and can cause the loss of acknowledged writes. Set it only
+    /// if the application prevents that itself. [`Profile::Lab`] never has an identity.
+    ///
+    /// A running cluster can get identities one server at a time. A server cannot drop its identity.
+    pub without_identity: bool,
+    /// For a simulation that must be repeatable: the random number that distinguishes this start of the server
+    /// from all its others. It becomes the ID of a new storage, and separates the replies to reads from those
+    /// before a restart. With `None`, each [`Raft::restore`](crate::Raft::restore) gets one from the operating system.
+    pub incarnation: Option<u64>,
 }
 
 /// Why a configuration or a restored state was rejected.
@@ -102,6 +113,8 @@ impl Config {
             snapshots_by_reference: false,
             read_lease: false,
             trace_events: 0,
+            without_identity: false,
+            incarnation: None,
         }
     }
 
@@ -115,6 +128,12 @@ impl Config {
             coalesce_ms: 1,
             ..Config::lab(id, voters, seed)
         }
+    }
+
+    /// Whether a server with this configuration has an identity.
+    #[must_use]
+    pub fn has_identity(&self) -> bool {
+        self.profile == Profile::Service && !self.without_identity
     }
 
     /// Checks that the values are valid and consistent with each other.

@@ -95,7 +95,7 @@ pub struct Restored {
     /// committed. Without this index, a restarted server may therefore fall back to an older
     /// membership, and wait for votes from servers that were removed.
     ///
-    /// A server created by [`Raft::restore_with_identity`](crate::Raft::restore_with_identity) does not need it,
+    /// A server with an [identity](crate::Config::without_identity) does not need it,
     /// because it records the last committed change in its log.
     pub commit_index: Index,
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::bytes::Bytes;
 use crate::entry::Entry;
 use crate::membership::Membership;
-use crate::{Index, NodeId, Term};
+use crate::{Index, Label, NodeId, Term};
 
 /// A message with its sender and receiver.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,6 +20,8 @@ pub struct Envelope {
     pub to: NodeId,
     /// The request or reply.
     pub message: Message,
+    /// Identifies the sender's storage and cluster. The transport delivers it with the other fields.
+    pub label: Label,
 }
 
 /// The RPCs of Raft and their replies.

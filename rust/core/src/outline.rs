@@ -16,7 +16,7 @@ struct Omission {
 }
 
 /// A server's persistent state, in which committed commands and no-op entries may be left out. A server
-/// that starts from it with [`Raft::restore_outline`](crate::Raft::restore_outline) loads them when it
+/// that starts from it with [`Raft::restore`](crate::Raft::restore) loads them when it
 /// needs them, so a start needs little memory however long the log is.
 ///
 /// Convert a [`Restored`] into an outline, and then add the entries that follow, in order.

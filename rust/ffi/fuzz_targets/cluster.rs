@@ -143,7 +143,7 @@ impl Cluster {
         let state = host::state(node).expect("alive");
         assert_eq!(state.term, server.disk.term, "the term that was written comes back");
         server.node = Some(node);
-        server.applied = state.snapshot_index;
+        server.applied = 0;
         server.deadline_ms = self.now_ms;
     }
 

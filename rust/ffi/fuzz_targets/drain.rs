@@ -81,7 +81,11 @@ unsafe extern "C" fn persist(context: *mut c_void, change: *const PontoonStored)
         inside(context);
         assert!(changed(change) == before, "a view changed");
         caller.store(*node, &*change);
-        caller.input.borrow_mut().one_in(24).into()
+        if caller.input.borrow_mut().one_in(24) {
+            0
+        } else {
+            PONTOON_DONE
+        }
     }
 }
 
@@ -95,11 +99,12 @@ unsafe extern "C" fn send(context: *mut c_void, message: *const PontoonMessage) 
     }
 }
 
-unsafe extern "C" fn apply(context: *mut c_void, apply: *const PontoonApply) {
+unsafe extern "C" fn apply(context: *mut c_void, apply: *const PontoonApply) -> c_int {
     // SAFETY: as above.
     unsafe {
         look(&*apply);
         inside(context);
         look(&*apply);
     }
+    PONTOON_DONE
 }

@@ -29,7 +29,8 @@ pub(crate) fn config(id: u64, voters: &[u64]) -> PontoonConfig {
         snapshot_chunk_bytes: 0,
         trace_events: TRACE_EVENTS,
         whole_state: 0,
-        reserved: 0,
+        without_identity: 1,
+        incarnation: id + 1,
     }
 }
 
@@ -82,7 +83,10 @@ impl Disk {
 
     /// For pontoon_make. `entries` backs the view.
     pub(crate) fn load(&self, entries: &mut Vec<PontoonEntry>) -> PontoonStored {
-        let mut stored: PontoonStored = blank();
+        let mut stored = PontoonStored {
+            is_loaded: 1,
+            ..blank()
+        };
         if let Some((state, snapshot)) = &self.whole {
             (stored.whole_state, stored.whole_snapshot) = (raw::view(state), raw::view(snapshot));
             return stored;

@@ -144,6 +144,7 @@ impl<'a> Input<'a> {
             from: server(self),
             to: server(self),
             message,
+            label: pontoon_core::Label::Absent,
         }
     }
 

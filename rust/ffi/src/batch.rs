@@ -1,6 +1,6 @@
 //! The outstanding batch of work and the memory behind its view.
 
-use pontoon_core::{Label, Outgoing, Work};
+use pontoon_core::{Outgoing, Work};
 
 use crate::abi::{PontoonBytes, PontoonMessage, PontoonWork};
 use crate::blob::Blob;
@@ -26,14 +26,10 @@ impl Messages {
     /// # Panics
     /// A message is longer than the limit, which the limits on commands,
     /// entries and chunks rule out.
-    pub(crate) fn encode<'a>(
-        &mut self,
-        messages: impl Iterator<Item = &'a Outgoing>,
-        labels: &[Label],
-    ) -> &[PontoonMessage] {
+    pub(crate) fn encode<'a>(&mut self, messages: impl Iterator<Item = &'a Outgoing>) -> &[PontoonMessage] {
         self.views.clear();
-        for (at, outgoing) in messages.enumerate() {
-            self.push(outgoing, labels.get(at).unwrap_or(&Label::Absent));
+        for outgoing in messages {
+            self.push(outgoing);
         }
         // The buffer no longer moves, and holds the messages one after another.
         let mut rest = self.encoded.as_slice();
@@ -45,9 +41,9 @@ impl Messages {
         &self.views
     }
 
-    fn push(&mut self, outgoing: &Outgoing, label: &Label) {
-        let len = codec::encode_labelled(&outgoing.envelope, label, &mut self.encoded)
-            .unwrap_or_else(|failure| panic!("{failure}"));
+    fn push(&mut self, outgoing: &Outgoing) {
+        let len =
+            codec::encode_message(&outgoing.envelope, &mut self.encoded).unwrap_or_else(|failure| panic!("{failure}"));
         self.views.push(PontoonMessage {
             to: outgoing.envelope.to,
             ticket: outgoing.ticket,
@@ -85,14 +81,8 @@ impl Batch {
         self.outstanding
     }
 
-    pub(crate) fn fill(
-        &mut self,
-        work: Work,
-        labels: &[Label],
-        commit_index: u64,
-        whole: Option<&Blob>,
-    ) -> PontoonWork {
-        let all = self.messages.encode(work.send_early.iter().chain(&work.send), labels);
+    pub(crate) fn fill(&mut self, work: Work, commit_index: u64, whole: Option<&Blob>) -> PontoonWork {
+        let all = self.messages.encode(work.send_early.iter().chain(&work.send));
         self.sequence += 1;
         self.outstanding = true;
 

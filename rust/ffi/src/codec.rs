@@ -4,7 +4,7 @@
 //! the same bytes would replace it here, because other serde formats encode integers differently.
 //! The fixtures of messages and of the whole state would check that replacement, and so would `make test-upgrade`.
 //!
-//! A message is one version byte, then the envelope. Decoding is limited, uses
+//! A message is one version byte, then the envelope without its label. Decoding is limited, uses
 //! up its input exactly, and borrows from it, so that a hostile length costs
 //! nothing; encoding obeys the same limit, so that nothing is sent that cannot
 //! be read.
@@ -15,8 +15,8 @@
 //! | withheld | the same, with the message's variant as a three-byte integer |
 //! | present | version 2 plus 16, the credentials, the envelope |
 //!
-//! bincode reads the long form of an integer like the short one, so a version without
-//! identities takes a withheld label for an absent one.
+//! bincode reads the long form of an integer like the short one, so a server without
+//! an identity takes a withheld label for an absent one.
 
 use bincode::config::{Configuration, Limit, LittleEndian, Varint};
 use bincode::serde::{borrow_decode_from_slice, encode_into_std_write};
@@ -38,22 +38,16 @@ const TWO_BYTES: u8 = 251;
 const LIMIT: usize = PONTOON_MESSAGE_BYTES_MAX;
 const CONFIG: Configuration<LittleEndian, Varint, Limit<LIMIT>> = bincode::config::standard().with_limit::<LIMIT>();
 
-/// Appends a message without a label; returns its length.
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) fn encode_message(envelope: &Envelope, to: &mut Vec<u8>) -> Result<usize, Failure> {
-    encode_labelled(envelope, &Label::Absent, to)
-}
-
 /// Appends the message; returns its length.
-pub(crate) fn encode_labelled(envelope: &Envelope, label: &Label, to: &mut Vec<u8>) -> Result<usize, Failure> {
-    let start = to.len();
+pub(crate) fn encode_message(envelope: &Envelope, to: &mut Vec<u8>) -> Result<usize, Failure> {
+    let (start, label) = (to.len(), &envelope.label);
     if let Label::Present(credentials) = label {
         to.push(LABELLED_VERSION);
         credentials.encode(to);
     } else {
         to.push(MESSAGE_VERSION);
     }
-    append(envelope, to);
+    append(&(envelope.from, envelope.to, &envelope.message), to);
     if matches!(label, Label::Withheld) {
         widen_variant(to, start + 1 + variant_offset(envelope));
     }
@@ -97,17 +91,12 @@ pub(crate) fn encode_entry(entry: &Entry, to: &mut Vec<u8>) -> Result<usize, Fai
     limited("the entry", start, to)
 }
 
-/// Reads one whole message, and ignores its label.
-pub(crate) fn decode_message(bytes: &[u8]) -> Result<Envelope, Failure> {
-    decode_labelled(bytes).map(|(envelope, _)| envelope)
-}
-
 /// Reads one whole message for a node. A node without identity cannot read a label.
-pub(crate) fn decode_for(has_identity: bool, bytes: &[u8]) -> Result<(Envelope, Label), Failure> {
+pub(crate) fn decode_for(has_identity: bool, bytes: &[u8]) -> Result<Envelope, Failure> {
     if !has_identity && bytes.first() == Some(&LABELLED_VERSION) {
         return Err(unknown_version(LABELLED_VERSION));
     }
-    decode_labelled(bytes)
+    decode_message(bytes)
 }
 
 fn unknown_version(found: u8) -> Failure {
@@ -116,7 +105,7 @@ fn unknown_version(found: u8) -> Failure {
 }
 
 /// Reads one whole message.
-fn decode_labelled(bytes: &[u8]) -> Result<(Envelope, Label), Failure> {
+pub(crate) fn decode_message(bytes: &[u8]) -> Result<Envelope, Failure> {
     if bytes.len() > LIMIT {
         return Err(Failure::TooLarge {
             what: "the message",
@@ -138,7 +127,14 @@ fn decode_labelled(bytes: &[u8]) -> Result<(Envelope, Label), Failure> {
             return Err(unknown_version(found));
         }
     };
-    let (envelope, used) = read::<Envelope>(body, "the message")?;
+    let ((from, to, message), used) = read(body, "the message")?;
+    let label = Label::Absent;
+    let mut envelope = Envelope {
+        from,
+        to,
+        message,
+        label,
+    };
     if used != body.len() {
         let extra = body.len() - used;
         return Err(Failure::Decode(format!("{extra} bytes follow the end of the message")));
@@ -146,12 +142,12 @@ fn decode_labelled(bytes: &[u8]) -> Result<(Envelope, Label), Failure> {
     if let Message::AppendEntries(append) = &envelope.message {
         append.entries.iter().try_for_each(limit_command)?;
     }
-    let label = match credentials {
+    envelope.label = match credentials {
         Some(credentials) => Label::Present(credentials),
         None if envelope.message.is_request() && body[variant_offset(&envelope)] == TWO_BYTES => Label::Withheld,
         None => Label::Absent,
     };
-    Ok((envelope, label))
+    Ok(envelope)
 }
 
 /// Reads one entry from the front; returns its length.

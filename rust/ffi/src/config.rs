@@ -20,7 +20,7 @@ pub(crate) unsafe fn read(config: *const PontoonConfig) -> Result<(Config, bool)
         PONTOON_PROFILE_SERVICE => Profile::Service,
         other => {
             return wrong(format!(
-                "profile is {other}: use PONTOON_PROFILE_LAB or PONTOON_PROFILE_SERVICE"
+                "profile is {other}: use PONTOON_PROFILE_SERVICE or PONTOON_PROFILE_LAB"
             ));
         }
     };
@@ -28,6 +28,7 @@ pub(crate) unsafe fn read(config: *const PontoonConfig) -> Result<(Config, bool)
         ("whole_state", given.whole_state),
         ("snapshots_by_reference", given.snapshots_by_reference),
         ("read_lease", given.read_lease),
+        ("without_identity", given.without_identity),
     ] {
         if flag > 1 {
             return wrong(format!("{name} is {flag}: use 0 or 1"));
@@ -74,6 +75,8 @@ fn build(given: &PontoonConfig, profile: Profile, voters: Vec<u64>) -> Config {
     config.snapshots_by_reference = given.snapshots_by_reference != 0;
     config.max_snapshot_bytes = snapshot_bytes_max(config.snapshots_by_reference) as u64;
     config.read_lease = given.read_lease != 0;
+    config.without_identity = given.without_identity != 0;
+    config.incarnation = (given.incarnation != 0).then_some(given.incarnation);
     config
 }
 

@@ -37,7 +37,11 @@ pub(crate) enum Failure {
     OutOfRange(String),
     NoWork,
     WorkOutstanding(&'static str),
-    Storage,
+    /// A callback of pontoon_drain did not return PONTOON_DONE.
+    Callback {
+        name: &'static str,
+        result: i32,
+    },
     StructSize {
         what: &'static str,
         size: usize,
@@ -76,7 +80,7 @@ impl Failure {
             Failure::OutOfRange(_) => PontoonErrOutOfRange,
             Failure::NoWork => PontoonErrNoWork,
             Failure::WorkOutstanding(_) => PontoonErrWorkOutstanding,
-            Failure::Storage => PontoonErrStorage,
+            Failure::Callback { .. } => PontoonErrStorage,
             Failure::StructSize { .. } => PontoonErrStructSize,
             Failure::Busy(_) => PontoonErrBusy,
             Failure::Members(_) => PontoonErrMembers,
@@ -131,9 +135,10 @@ impl fmt::Display for Failure {
             Failure::NotLeader { leader: None } => f.write_str("not the leader, and none is known"),
             Failure::NoWork => f.write_str("there is nothing to do"),
             Failure::WorkOutstanding(text) => f.write_str(text),
-            Failure::Storage => {
-                f.write_str("writing to stable storage failed: free the node and create it again from the stored state")
-            }
+            Failure::Callback { name, result } => write!(
+                f,
+                "the callback {name} returned {result} instead of PONTOON_DONE, and the node has stopped"
+            ),
             Failure::StructSize { what, size, known } => write!(
                 f,
                 "struct_size of {what} is {size}, this library expects {known}: set it to sizeof, \

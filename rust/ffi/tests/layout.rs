@@ -40,11 +40,11 @@ fn facts() -> Vec<Fact> {
         PontoonConfig {
             struct_size, id, voters, voters_len, seed, profile, max_inflight, election_timeout_ms_min,
             election_timeout_ms_max, heartbeat_interval_ms, coalesce_ms, max_append_bytes, snapshot_chunk_bytes,
-            trace_events, whole_state, snapshots_by_reference, read_lease, reserved
+            trace_events, whole_state, snapshots_by_reference, read_lease, without_identity, incarnation
         }
         PontoonSnapshot { index, term, data, members }
         PontoonStored {
-            struct_size, term, voted_for, has_vote, reserved, snapshot, entries_from, entries, entries_len, whole_state,
+            struct_size, term, voted_for, has_vote, is_loaded, snapshot, entries_from, entries, entries_len, whole_state,
             whole_snapshot, commit_index
         }
         PontoonSave { group, change }
@@ -79,7 +79,7 @@ fn facts() -> Vec<Fact> {
     let numbers: Vec<Fact> = numbers! {
         PONTOON_TEXT_RELEASE PONTOON_ABI_VERSION PONTOON_COMMAND_BYTES_MAX PONTOON_MESSAGE_BYTES_MAX PONTOON_VOTERS_MAX
         PONTOON_DELIVERY_BEST_EFFORT PONTOON_DELIVERY_ORDERED PONTOON_DELIVERY_REPORTED
-        PONTOON_PROFILE_LAB PONTOON_PROFILE_SERVICE PONTOON_READY_WORK PONTOON_READY_APPLY PONTOON_READY_EVENTS PONTOON_READY_READS PONTOON_READY_IDENTITY
+        PONTOON_DONE PONTOON_PROFILE_LAB PONTOON_PROFILE_SERVICE PONTOON_READY_WORK PONTOON_READY_APPLY PONTOON_READY_EVENTS PONTOON_READY_READS PONTOON_READY_IDENTITY
         PONTOON_READY_LOAD PONTOON_ENTRY_OMITTED
         PONTOON_READY_EARLY PONTOON_ROLE_PRE_CANDIDATE PONTOON_ENTRY_CHANGE PONTOON_SEAT_VOTER PONTOON_SEAT_OUTGOING PONTOON_SEAT_LEARNER
         PONTOON_SEAT_DEMOTED PONTOON_SEAT_REMOVED PONTOON_PEER_PROBE PONTOON_PEER_REPLICATE PONTOON_PEER_SNAPSHOT

@@ -12,7 +12,7 @@ use pontoon::*;
 fn say() {
     let voters = [1];
     let (mut node, mut error) = (0, [0 as c_char; 2048]);
-    // SAFETY: an all-zero PontoonConfig is valid, and the pointers lead to live
+    // SAFETY: all-zero structs are valid, and the pointers lead to live
     // memory; a failed pontoon_make ends the text with a NUL, as zeros do.
     let text = unsafe {
         let mut config: PontoonConfig = std::mem::zeroed();
@@ -20,7 +20,10 @@ fn say() {
         config.id = 1;
         config.voters = voters.as_ptr();
         config.voters_len = voters.len();
-        let status = pontoon_make(&config, std::ptr::null(), 0, &mut node, error.as_mut_ptr(), error.len());
+        config.profile = PONTOON_PROFILE_LAB;
+        let mut stored: PontoonStored = std::mem::zeroed();
+        (stored.struct_size, stored.is_loaded) = (size_of::<PontoonStored>(), 1);
+        let status = pontoon_make(&config, &stored, 0, &mut node, error.as_mut_ptr(), error.len());
         format!("{status:?} {}", CStr::from_ptr(error.as_ptr()).to_str().unwrap())
     };
     println!("said: {text}");

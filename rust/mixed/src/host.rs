@@ -1,7 +1,8 @@
 //! The host of one server. The parent module selects the core.
 
+use super::api;
 use super::raft::{Apply, Config, Credentials, Index, Label, Payload, Raft, ReceiveError, Restored, Role};
-use super::testhost::{self, Batch, Disk, Step};
+use super::testhost::{Batch, Disk, Step};
 use crate::history::History;
 use crate::server::{Input, Packet, Server, Settings, decode, encode};
 
@@ -34,10 +35,7 @@ pub fn start(settings: Settings, disk: Option<&[u8]>, seed: u64, now_ms: u64) ->
         entries,
         commit_index,
     };
-    let raft = match settings.has_identity {
-        true => Raft::restore_with_identity(config, stored.clone(), seed | 1, now_ms),
-        false => Raft::restore(config, stored.clone(), now_ms),
-    };
+    let raft = api::restore(config, stored.clone(), settings.has_identity, now_ms);
     Box::new(Host {
         settings,
         raft: raft.expect("each core starts on the other's disk"),
@@ -97,9 +95,9 @@ impl Server for Host {
 }
 
 impl Host {
-    fn take_work(&mut self, now_ms: u64) -> Vec<testhost::Packet> {
+    fn take_work(&mut self, now_ms: u64) -> Vec<api::Sent> {
         let Some(mut batch) = Batch::take(&mut self.raft, now_ms) else {
-            return testhost::take_early(&mut self.raft, now_ms);
+            return api::take_early(&mut self.raft, now_ms);
         };
         let mut sent = Vec::new();
         while let Step::SendEarly(packet) = batch.step() {
@@ -109,7 +107,7 @@ impl Host {
         sent
     }
 
-    fn finish_work(&mut self, now_ms: u64) -> Vec<testhost::Packet> {
+    fn finish_work(&mut self, now_ms: u64) -> Vec<api::Sent> {
         let Some((batch, commit_index)) = self.batch.take() else {
             return Vec::new();
         };
@@ -156,8 +154,7 @@ impl Host {
                     .0,
             ),
         };
-        let envelope = decode(&packet.envelope);
-        match self.raft.receive_labelled(now_ms, packet.request_id, envelope, &label) {
+        match api::receive(&mut self.raft, now_ms, packet.request_id, &packet.envelope, label) {
             // A reply lacks its label if its sender has dropped the contact meanwhile. It counts as lost.
             Err(ReceiveError::UnknownSender { .. }) if !packet.is_request => {}
             result => result.expect("each core accepts the other's messages"),
@@ -165,7 +162,8 @@ impl Host {
     }
 }
 
-fn pack((outgoing, label): testhost::Packet) -> Packet {
+fn pack(sent: api::Sent) -> Packet {
+    let (outgoing, label) = api::split(sent);
     let mut credentials = Vec::new();
     if let Label::Present(present) = &label {
         present.encode(&mut credentials);
@@ -175,7 +173,7 @@ fn pack((outgoing, label): testhost::Packet) -> Packet {
         to: outgoing.envelope.to,
         request_id: outgoing.ticket,
         is_request: outgoing.envelope.message.is_request(),
-        envelope: encode(&outgoing.envelope),
+        envelope: encode((outgoing.envelope.from, outgoing.envelope.to, &outgoing.envelope.message)),
         label: (label != Label::Absent).then_some(credentials),
     }
 }

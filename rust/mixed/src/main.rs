@@ -15,11 +15,15 @@ use history::Counts;
 #[path = "."]
 mod current {
     use {pontoon_core as raft, pontoon_testhost as testhost};
+    #[path = "current_api.rs"]
+    pub mod api;
     pub mod host;
 }
 #[path = "."]
 mod released {
     use {released_core as raft, released_testhost as testhost};
+    #[path = "released_api.rs"]
+    mod api;
     #[allow(clippy::duplicate_mod)]
     pub mod host;
 }

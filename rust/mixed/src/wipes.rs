@@ -3,10 +3,10 @@
 
 use std::cell::Cell;
 
-use pontoon_core::{Change, Envelope, Index, Message, NodeId, Standing};
+use pontoon_core::{Change, Envelope, Index, Label, Message, NodeId, Standing};
 
 use crate::history::History;
-use crate::server::{Input, Packet, Server, Settings, decode};
+use crate::server::{Input, Packet, Server, Settings};
 use crate::{current, released};
 
 /// Three voters and a fourth server, on a network without delay.
@@ -91,7 +91,9 @@ impl World {
                 }
                 let mut sent = self.step(id, Input::TakeWork);
                 sent.extend(self.step(id, Input::FinishWork));
-                sent.retain(|packet| side.contains(&packet.to) && !is_lost(&decode(&packet.envelope)));
+                sent.retain(|packet| {
+                    side.contains(&packet.to) && !is_lost(&current::api::envelope(&packet.envelope, Label::Absent))
+                });
                 for packet in sent {
                     self.step(packet.to, Input::Receive(packet));
                 }

@@ -370,6 +370,9 @@ impl Setup {
             snapshot_chunk_bytes: self.chunk_bytes,
             max_snapshot_bytes: 1 << 32,
             trace_events: 1 << 20,
+            // `Disk::start` sets these two.
+            without_identity: true,
+            incarnation: None,
         }
     }
 }

@@ -62,8 +62,8 @@ struct Server {
 
 impl Server {
     fn open(id: NodeId, directory: &str, addresses: &[SocketAddr]) -> Result<Server> {
-        let random = RandomState::new().hash_one(id);
-        let config = Config::service(id, (1..=addresses.len() as NodeId).collect(), random);
+        let seed = RandomState::new().hash_one(id);
+        let config = Config::service(id, (1..=addresses.len() as NodeId).collect(), seed);
         let store = Store::open(directory, Options::default())?;
         let raft = Raft::restore(config, store.load(GROUP)?, 0)?;
         let others = (1..).zip(addresses).filter(|(peer, _)| *peer != id);
@@ -76,7 +76,7 @@ impl Server {
             applied: 0,
             writes: BTreeMap::new(),
             reads: BTreeMap::new(),
-            last_read_id: random / 2, // read IDs must not repeat, even after a restart
+            last_read_id: 0,
         })
     }
 
@@ -92,6 +92,7 @@ impl Server {
                 self.apply()?;
             }
             self.serve_reads();
+            self.report_identity();
             // Sleep until a request or the deadline. Requests that are already queued share one sync.
             let wait = Duration::from_millis(self.raft.deadline_ms().saturating_sub(self.now_ms()));
             for (request, reply) in inbox.recv_timeout(wait).into_iter().chain(inbox.try_iter().take(256)) {
@@ -184,6 +185,18 @@ impl Server {
             self.raft.snapshot(self.now_ms(), self.applied, state.into())?;
         }
         Ok(())
+    }
+
+    /// Says why this server does not take part, if its directory is empty by accident or is another cluster's.
+    fn report_identity(&mut self) {
+        if self.raft.has_identity_news()
+            && let Some(status) = self.raft.take_identity_status()
+        {
+            status.conflicts.iter().for_each(|conflict| eprintln!("{conflict}"));
+            if status.is_waiting {
+                eprintln!("the cluster exists, but this directory is empty: check its path");
+            }
+        }
     }
 
     fn serve_reads(&mut self) {

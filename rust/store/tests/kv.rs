@@ -199,6 +199,26 @@ fn no_acknowledged_write_is_lost_when_servers_are_killed() {
     cluster.kill(&[0, 1, 2]);
 }
 
+/// Without identities, the two would elect a leader and overwrite the write that both lack.
+#[test]
+fn a_lagging_server_and_one_with_an_empty_directory_do_not_serve() {
+    let mut cluster = Cluster::new();
+    (0..3).for_each(|at| cluster.start(at));
+    let all = cluster.all();
+    assert_eq!(call(&[&all, "set", "key", "old"]), "OK");
+    for (address, _) in &cluster.addresses {
+        assert_eq!(call(&[address, "get", "key"]), "old");
+    }
+    cluster.kill(&[0]);
+    assert_eq!(call(&[&all, "set", "key", "new"]), "OK");
+    cluster.kill(&[1, 2]);
+    std::fs::remove_dir_all(cluster.directory.path().join("data2")).unwrap();
+    (0..2).for_each(|at| cluster.start(at));
+    assert!(kv::run(&[&all, "get", "key"]).is_err());
+    cluster.start(2);
+    assert_eq!(call(&[&cluster.addresses[1].0, "get", "key"]), "new");
+}
+
 /// Interprets the guide's console session, and compares each output.
 #[test]
 fn the_session_in_the_guide_is_real() {

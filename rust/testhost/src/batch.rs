@@ -1,14 +1,10 @@
 //! The work loop.
 
-use std::iter::repeat;
 use std::vec::IntoIter;
 
-use pontoon_core::{Apply, Label, Outgoing, Persist, Raft, Work};
+use pontoon_core::{Apply, Outgoing, Persist, Raft, Work};
 
 use crate::Disk;
-
-/// A message and its label.
-pub type Packet = (Outgoing, Label);
 
 /// A batch of work in progress. A host may wait or crash between any two steps.
 #[derive(Clone)]
@@ -19,49 +15,42 @@ pub struct Batch {
     is_written: bool,
     /// The messages that wait for the write.
     pub later: IntoIter<Outgoing>,
-    labels: IntoIter<Label>,
 }
 
 /// What the host does next.
 pub enum Step {
     /// Send a message that need not wait for the write.
-    SendEarly(Packet),
+    SendEarly(Outgoing),
     /// Make [`Batch::take_persist`] durable. This step repeats until that is called.
     Write,
     /// Send a message that waited for the write.
-    Send(Packet),
+    Send(Outgoing),
     /// Call [`Raft::work_done`].
     Done,
 }
 
 impl Batch {
-    /// The batch for work that the caller took itself. Missing labels are absent.
-    pub fn new(work: Work, labels: Vec<Label>) -> Batch {
+    /// The batch for work that the caller took itself.
+    pub fn new(work: Work) -> Batch {
         Batch {
             early: work.send_early.into_iter(),
             persist: work.persist,
             is_written: false,
             later: work.send.into_iter(),
-            labels: labels.into_iter(),
         }
     }
 
     /// Takes a server's next batch.
     pub fn take(raft: &mut Raft, now_ms: u64) -> Option<Batch> {
-        let (work, labels) = raft.take_labelled_work(now_ms)?;
-        Some(Batch::new(work, labels))
+        raft.take_work(now_ms).map(Batch::new)
     }
 
     /// Returns the next step.
     pub fn step(&mut self) -> Step {
-        let mut label = || self.labels.next().unwrap_or(Label::Absent);
         match self.early.next() {
-            Some(outgoing) => Step::SendEarly((outgoing, label())),
+            Some(outgoing) => Step::SendEarly(outgoing),
             None if !self.is_written => Step::Write,
-            None => self
-                .later
-                .next()
-                .map_or(Step::Done, |outgoing| Step::Send((outgoing, label()))),
+            None => self.later.next().map_or(Step::Done, Step::Send),
         }
     }
 
@@ -72,7 +61,7 @@ impl Batch {
     }
 
     /// Does all remaining steps, and returns the messages.
-    pub fn finish(mut self, raft: &mut Raft, disk: &mut Disk, now_ms: u64) -> Vec<Packet> {
+    pub fn finish(mut self, raft: &mut Raft, disk: &mut Disk, now_ms: u64) -> Vec<Outgoing> {
         let mut sent = Vec::new();
         loop {
             match self.step() {
@@ -86,18 +75,11 @@ impl Batch {
     }
 }
 
-/// Takes the requests that a leader may send while a batch is outstanding (rule 71).
-pub fn take_early(raft: &mut Raft, now_ms: u64) -> Vec<Packet> {
-    let (early, labels) = raft.take_labelled_early(now_ms);
-    let labels = labels.into_iter().chain(repeat(Label::Absent));
-    early.into_iter().zip(labels).collect()
-}
-
 /// Does all batches that a server has, and returns their messages.
 ///
 /// # Panics
 /// The batches do not end.
-pub fn work(raft: &mut Raft, disk: &mut Disk, now_ms: u64) -> Vec<Packet> {
+pub fn work(raft: &mut Raft, disk: &mut Disk, now_ms: u64) -> Vec<Outgoing> {
     let mut sent = Vec::new();
     for _ in 0..1000 {
         let Some(batch) = Batch::take(raft, now_ms) else {

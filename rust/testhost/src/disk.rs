@@ -10,6 +10,15 @@ use pontoon_core::{
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Disk(pub Restored);
 
+/// The configuration of a server that takes no random number from the operating system.
+fn repeatable(config: Config, storage_id: Option<u64>) -> Config {
+    Config {
+        without_identity: storage_id.is_none(),
+        incarnation: storage_id.or(config.incarnation).or(Some(config.seed)),
+        ..config
+    }
+}
+
 impl Disk {
     /// A new disk whose first entry names these voters.
     pub fn bootstrapped(voters: impl IntoIterator<Item = NodeId>) -> Disk {
@@ -27,7 +36,7 @@ impl Disk {
     /// # Errors
     /// The core rejects the configuration or the disk.
     pub fn start(&self, config: Config, storage_id: Option<u64>, now_ms: u64) -> Result<Raft, ConfigError> {
-        let mut raft = Raft::restore_outline(config, self.0.clone().into(), storage_id, now_ms)?;
+        let mut raft = Raft::restore(repeatable(config, storage_id), self.0.clone(), now_ms)?;
         if let Some(snapshot) = self.0.snapshot.clone().filter(|snapshot| snapshot.index > 0) {
             assert_eq!(
                 raft.next_apply(0),
@@ -53,7 +62,7 @@ impl Disk {
                 false => outline.push(entry.clone()),
             }
         }
-        let mut raft = Raft::restore_outline(config, outline, storage_id, now_ms)?;
+        let mut raft = Raft::restore(repeatable(config, storage_id), outline, now_ms)?;
         if let Some(snapshot) = self.0.snapshot.clone() {
             assert_eq!(raft.next_apply(0), Some(Apply::Snapshot(snapshot)));
         }

@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
-use pontoon_core::{Label, Outgoing, Raft};
+use pontoon_core::{Outgoing, Raft};
 
-use crate::{Disk, Packet, apply, work};
+use crate::{Disk, apply, work};
 
 /// Up to `N` servers. Index 0 is server 1.
 pub struct Group<const N: usize> {
@@ -30,7 +30,7 @@ impl<const N: usize> Group<N> {
     }
 
     /// Advances the time in one step, and then calls [`settle`](Group::settle).
-    pub fn tick(&mut self, ms: u64, leaves: impl Fn(&Outgoing) -> bool) -> Vec<Packet> {
+    pub fn tick(&mut self, ms: u64, leaves: impl Fn(&Outgoing) -> bool) -> Vec<Outgoing> {
         self.now_ms += ms;
         let running = self.servers.iter_mut().flatten();
         running.for_each(|raft| raft.tick(self.now_ms));
@@ -39,26 +39,23 @@ impl<const N: usize> Group<N> {
 
     /// Does all work and delivers all messages, with request ID 0. A message for which `leaves`
     /// holds is returned instead.
-    pub fn settle(&mut self, leaves: impl Fn(&Outgoing) -> bool) -> Vec<Packet> {
-        let mut network: VecDeque<Packet> = (0..N).flat_map(|at| self.work(at)).collect();
+    pub fn settle(&mut self, leaves: impl Fn(&Outgoing) -> bool) -> Vec<Outgoing> {
+        let mut network: VecDeque<Outgoing> = (0..N).flat_map(|at| self.work(at)).collect();
         let mut left = Vec::new();
-        while let Some((outgoing, label)) = network.pop_front() {
+        while let Some(outgoing) = network.pop_front() {
             let at = outgoing.envelope.to as usize - 1;
             if leaves(&outgoing) {
-                left.push((outgoing, label));
+                left.push(outgoing);
             } else if let Some(raft) = &mut self.servers[at] {
-                // A server without an identity cannot decode a label.
-                if !matches!(label, Label::Present(_)) || raft.take_identity_status().is_some() {
-                    let _ = raft.receive_labelled(self.now_ms, 0, outgoing.envelope, &label);
-                    network.extend(self.work(at));
-                }
+                let _ = raft.receive(self.now_ms, 0, outgoing.envelope);
+                network.extend(self.work(at));
             }
         }
         left
     }
 
     /// Does the work of one server, and returns its messages.
-    pub fn work(&mut self, at: usize) -> Vec<Packet> {
+    pub fn work(&mut self, at: usize) -> Vec<Outgoing> {
         let Some(raft) = &mut self.servers[at] else {
             return Vec::new();
         };

@@ -7,6 +7,6 @@ mod batch;
 mod disk;
 mod group;
 
-pub use batch::{Batch, Packet, Step, apply, take_early, work};
+pub use batch::{Batch, Step, apply, work};
 pub use disk::Disk;
 pub use group::Group;

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use pontoon_core::{
-    Appended, Apply, Config, Entry, Envelope, HardState, Message, Outgoing, Payload, Persist, Raft, Restored, Role,
-    Snapshot,
+    Appended, Apply, Config, Entry, Envelope, HardState, Label, Message, Outgoing, Payload, Persist, Raft, Restored,
+    Role, Snapshot,
 };
 use pontoon_lab::{Bytes, Host};
 use serde::{Deserialize, Serialize};
@@ -49,6 +49,7 @@ impl Server {
             from: from as u64,
             to: host.me() as u64,
             message,
+            label: Label::Absent,
         };
         self.core
             .receive(now_ms(host), 0, envelope)

@@ -52,7 +52,7 @@ impl std::error::Error for ReceiveError {}
 
 impl Raft {
     pub(super) fn validate(&self, envelope: &Envelope) -> Result<(), ReceiveError> {
-        let Envelope { from, to, message } = envelope;
+        let Envelope { from, to, message, .. } = envelope;
         if *to != self.config.id {
             return Err(ReceiveError::WrongReceiver { to: *to });
         }
@@ -211,9 +211,7 @@ pub(super) fn check_restored(config: &Config, outline: &Outline) -> Result<(), C
     }
     if restored.entries.iter().any(Entry::is_carrier) {
         return Err(ConfigError(
-            "the storage has an identity: start the server with it, in the service profile \
-             (Raft::restore_with_identity, or pontoon_make_with_identity in C)"
-                .into(),
+            "the storage has an identity: use the service profile, and do not set without_identity".into(),
         ));
     }
     let is_service = config.profile == Profile::Service;

@@ -332,7 +332,7 @@ impl Cluster {
     fn send(&mut self, Outgoing { envelope, ticket }: Outgoing) {
         self.next_number += 1;
         let number = self.next_number;
-        let Envelope { from, to, message } = &envelope;
+        let Envelope { from, to, message, .. } = &envelope;
         self.say(format!("  m{number} {from}→{to} {}", prose::message(message)));
         self.network.push(Packet {
             number,
@@ -366,7 +366,7 @@ impl Cluster {
         let (now_ms, crash_at) = (self.now_ms, self.node(id).crash_at);
         loop {
             match batch.step() {
-                Step::SendEarly((outgoing, _)) | Step::Send((outgoing, _)) => self.send(outgoing),
+                Step::SendEarly(outgoing) | Step::Send(outgoing) => self.send(outgoing),
                 Step::Write if self.node(id).stalled => {
                     if let Some(persist) = &batch.persist {
                         self.say(format!("  {id} begins to write {}", prose::persist(persist)));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use pontoon_core::*;
-use pontoon_testhost::{Batch, Disk, Packet, apply, work};
+use pontoon_testhost::{Batch, Disk, apply, work};
 
 use super::say::{IntoMessage, Said, append, conflict, granted, installed, matched};
 use super::{activate_mutant, entries, prose, read_change, text};
@@ -156,6 +156,7 @@ impl Server {
             from: said.from,
             to: self.config.id,
             message: said.message.into_message(),
+            label: Label::Absent,
         };
         self.raft.receive(self.now_ms, self.ticket, envelope)?;
         Ok(self.ticket)
@@ -175,12 +176,12 @@ impl Server {
 
     /// Does one batch: persist, then send.
     pub fn finish(&mut self, work: Work) {
-        let sent = Batch::new(work, Vec::new()).finish(&mut self.raft, &mut self.disk, self.now_ms);
+        let sent = Batch::new(work).finish(&mut self.raft, &mut self.disk, self.now_ms);
         self.records(sent);
     }
 
-    fn records(&mut self, sent: Vec<Packet>) {
-        self.sends(sent.into_iter().map(|(outgoing, _)| outgoing).collect());
+    fn records(&mut self, sent: Vec<Outgoing>) {
+        self.sends(sent.into_iter().map(|outgoing| outgoing).collect());
     }
 
     pub fn sends(&mut self, out: Vec<Outgoing>) {

@@ -113,21 +113,21 @@ impl Trio {
 
     /// Has server `from` probe server `to`, and reach the one at `at`.
     pub fn probe(&mut self, from: usize, to: usize, at: usize) -> Probed {
-        let (mut request, label) = self.raft(from).probe(to as NodeId + 1);
+        let mut request = self.raft(from).probe(to as NodeId + 1);
         request.to = at as NodeId + 1;
         let (now_ms, before) = (self.now_ms, self.raft(at).status());
-        self.raft(at).receive_labelled(now_ms, 0, request, &label).unwrap();
-        let (reply, label) = self.work(at).pop().expect("a reply");
+        self.raft(at).receive(now_ms, 0, request).unwrap();
+        let reply = self.work(at).pop().expect("a reply");
         assert_eq!(self.raft(at).status().term, before.term);
-        self.raft(from).check_probe(to as NodeId + 1, &reply.envelope, &label)
+        self.raft(from).check_probe(to as NodeId + 1, &reply.envelope)
     }
 
     /// Loses all messages until server `from` sends one to server `to`, and returns that.
-    pub fn intercept(&mut self, from: usize, to: usize) -> (Envelope, Label) {
+    pub fn intercept(&mut self, from: usize, to: usize) -> Envelope {
         let link = (from as NodeId + 1, to as NodeId + 1);
         let sent = (0..1000).flat_map(|_| self.tick(10, |_| true));
-        let mut messages = sent.map(|(m, label)| (m.envelope, label));
-        messages.find(|(m, _)| (m.from, m.to) == link).expect("a message")
+        let mut messages = sent.map(|m| m.envelope);
+        messages.find(|m| (m.from, m.to) == link).expect("a message")
     }
 
     pub fn wipe(&mut self, servers: &[usize]) {

@@ -45,13 +45,11 @@ fn rule_67_a_late_reply_of_the_old_storage_changes_nothing() {
     trio.servers[down] = None;
     let now_ms = trio.now_ms;
     trio.raft(leader).propose(now_ms, "command".into()).unwrap();
-    let (late, label) = trio.settle(|m| !m.envelope.message.is_request()).remove(0);
+    let late = trio.settle(|m| !m.envelope.message.is_request()).remove(0);
     trio.wipe(&[wiped]);
     trio.run(400);
     let (before, now_ms) = ((trio.raft(leader).status(), trio.raft(leader).peers()), trio.now_ms);
-    trio.raft(leader)
-        .receive_labelled(now_ms, 0, late.envelope, &label)
-        .unwrap();
+    trio.raft(leader).receive(now_ms, 0, late.envelope).unwrap();
     assert_eq!((trio.raft(leader).status(), trio.raft(leader).peers()), before);
 }
 

@@ -210,7 +210,7 @@ fn rule_101_an_outline_leaves_out_only_committed_entries() {
             ..Restored::default()
         });
         outline.omit(1, count, bytes);
-        let started = Raft::restore_outline(Config::lab(1, vec![1], 7), outline, None, 0);
+        let started = Raft::restore(Config::lab(1, vec![1], 7), outline, 0);
         started.map(|raft| raft.status().last_index).map_err(|e| e.to_string())
     };
     assert_eq!(start(1 << 40, 1 << 40, 1 << 50), Ok(1 << 40));

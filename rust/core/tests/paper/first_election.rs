@@ -16,7 +16,7 @@ fn elects_in_one_round(members: &str, running: &[usize], reports_losses: bool) -
     let timeout_ms = running.iter().map(|at| trio.raft(*at).deadline_ms()).min().unwrap();
     for now_ms in 1..timeout_ms + 10 {
         let lost = trio.tick(1, |m| !running.contains(&(m.envelope.to as usize - 1)));
-        for (m, _) in lost.iter().filter(|_| reports_losses) {
+        for m in lost.iter().filter(|_| reports_losses) {
             trio.raft(m.envelope.from as usize - 1)
                 .undelivered(now_ms, m.envelope.to, m.ticket);
         }
@@ -39,10 +39,10 @@ fn rule_68_the_only_initial_voter_starts_no_second_cluster_after_contact_with_th
     trio.start(&[0, 1]);
     trio.run(5000);
     trio.change(&[(1, Standing::Voter)]);
-    let (pre_vote, label) = trio.intercept(1, 0);
+    let pre_vote = trio.intercept(1, 0);
     trio.wipe(&[0]);
     let now_ms = trio.now_ms;
-    trio.raft(0).receive_labelled(now_ms, 0, pre_vote, &label).unwrap();
+    trio.raft(0).receive(now_ms, 0, pre_vote).unwrap();
     trio.servers[1] = None;
     assert!(trio.identity(0).is_waiting);
     assert!(!trio.elects());

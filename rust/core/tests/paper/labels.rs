@@ -49,24 +49,22 @@ fn start(at: usize, storage: Storage) -> Raft {
     trio.start(&[at]);
     let mut raft = trio.servers[at].take().unwrap();
     if let Waiting = storage {
-        let (reply, label) = reply_to_probe(&raft, &mut start(1 - at, Member));
-        raft.receive_labelled(0, 0, reply, &label).unwrap();
+        let reply = reply_to_probe(&raft, &mut start(1 - at, Member));
+        raft.receive(0, 0, reply).unwrap();
         assert!(raft.has_identity_news() && raft.take_identity_status().unwrap().is_waiting);
     }
     raft
 }
 
-fn reply_to_probe(from: &Raft, to: &mut Raft) -> (Envelope, Label) {
-    let (request, label) = from.probe(to.status().id);
-    to.receive_labelled(0, 0, request, &label).unwrap();
-    let (mut work, mut labels) = to.take_labelled_work(0).unwrap();
-    (work.send.pop().unwrap().envelope, labels.pop().unwrap())
+fn reply_to_probe(from: &Raft, to: &mut Raft) -> Envelope {
+    let request = from.probe(to.status().id);
+    to.receive(0, 0, request).unwrap();
+    to.take_work(0).unwrap().send.pop().unwrap().envelope
 }
 
 /// The first letters of what the receiver accepts: a reply, a vote request, and a leader's request.
 /// `!` is a reported conflict.
-fn accepted(receiver: &Raft, (reply, label): &(Envelope, Label)) -> String {
-    let (from, to) = (reply.from, reply.to);
+fn accepted(receiver: &Raft, reply: &Envelope) -> String {
     let kinds: [(char, Message); 3] = [
         ('r', reply.message.clone()),
         ('v', ask(9).message.into_message()),
@@ -74,10 +72,13 @@ fn accepted(receiver: &Raft, (reply, label): &(Envelope, Label)) -> String {
     ];
     let letter = |(letter, message)| {
         receiver
-            .accepts_label(&Envelope { from, to, message }, label)
+            .accepts_label(&Envelope {
+                message,
+                ..reply.clone()
+            })
             .then_some(letter)
     };
-    let conflict = matches!(receiver.check_probe(from, reply, label), Probed::Rejected(_)).then_some('!');
+    let conflict = matches!(receiver.check_probe(reply.from, reply), Probed::Rejected(_)).then_some('!');
     kinds.into_iter().filter_map(letter).chain(conflict).collect()
 }
 
@@ -104,15 +105,13 @@ fn each_storage_accepts_only_the_messages_of_its_possible_cluster() {
 #[test]
 fn a_new_storage_joins_only_with_the_roster() {
     let (mut trio, [leader, follower, _]) = Trio::bootstrapped(0);
-    let (request, label) = trio.intercept(leader, follower);
-    assert!(trio.raft(follower).accepts_label(&request, &label));
+    let request = trio.intercept(leader, follower);
+    assert!(trio.raft(follower).accepts_label(&request));
     for voters in [&[1, 2, 3][..], &[request.from, request.to]] {
         trio.bootstrap(follower, voters);
         trio.start(&[follower]);
         let now_ms = trio.now_ms;
-        trio.raft(follower)
-            .receive_labelled(now_ms, 0, request.clone(), &label)
-            .unwrap();
+        trio.raft(follower).receive(now_ms, 0, request.clone()).unwrap();
         assert_eq!(trio.raft(follower).status().leader, None);
         let identity = trio.identity(follower);
         assert!(
@@ -131,8 +130,9 @@ fn a_new_storage_can_still_join_after_it_has_rejected_an_old_leaders_heartbeat()
         from: 2,
         to: 1,
         message,
+        label: Label::Absent,
     };
-    raft.receive_labelled(0, 0, request, &Label::Absent).unwrap();
+    raft.receive(0, 0, request).unwrap();
     let member = reply_to_probe(&start(0, Joining), &mut start(1, Member));
     assert_eq!(accepted(&raft, &member), "rvl");
 }

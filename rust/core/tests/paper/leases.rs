@@ -77,16 +77,14 @@ fn rule_88_a_lower_promise_after_a_restart_ends_the_lease() {
 #[test]
 fn a_request_without_a_time_gets_its_number_back() {
     let mut trio = cluster(500, true);
-    let (mut request, label) = trio.work(0).remove(0);
+    let mut request = trio.work(0).remove(0);
     let Message::AppendEntries(m) = &mut request.envelope.message else {
         panic!("{request:?}")
     };
     m.seq = 4711;
     let now_ms = trio.now_ms;
-    trio.raft(1)
-        .receive_labelled(now_ms, 0, request.envelope, &label)
-        .unwrap();
-    let reply = trio.work(1).remove(0).0.envelope.message;
+    trio.raft(1).receive(now_ms, 0, request.envelope).unwrap();
+    let reply = trio.work(1).remove(0).envelope.message;
     assert!(matches!(reply, Message::AppendEntriesReply(m) if m.seq == 4711));
 }
 

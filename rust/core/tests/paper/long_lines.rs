@@ -36,7 +36,7 @@ impl Line {
                 config.election_timeout_ms_min *= 100;
                 config.election_timeout_ms_max *= 100;
             }
-            let raft = Raft::restore(config, restored.clone(), 0).unwrap();
+            let raft = Disk(restored.clone()).start(config, None, 0).unwrap();
             (raft, Disk(restored))
         };
         Line {
@@ -219,7 +219,10 @@ fn a_follower_that_lost_its_log_is_noticed() {
         election_timeout_ms_max: 200_000,
         ..config
     };
-    line.servers[1] = (Raft::restore(again, empty.clone(), line.now_ms).unwrap(), Disk(empty));
+    line.servers[1] = (
+        Disk(empty.clone()).start(again, None, line.now_ms).unwrap(),
+        Disk(empty),
+    );
     line.run(5_000);
     assert_eq!(line.status(2).last_index, 3);
 }

@@ -31,6 +31,7 @@ mod lost_data;
 mod malformed;
 mod member_bytes;
 mod members;
+mod mistakes;
 mod persistence;
 mod pipeline;
 mod prevote;

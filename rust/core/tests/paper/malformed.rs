@@ -44,6 +44,7 @@ fn a_message_for_another_server_is_refused() {
         from: 2,
         to: 3,
         message: append(9).message.into_message(),
+        label: Label::Absent,
     };
     assert_eq!(
         server.raft.receive(1000, 1, envelope),

@@ -2,7 +2,7 @@
 //! of it from the leader (rule 93).
 
 use pontoon_core::{Change, Config, Index, Message, NodeId, Raft, Role, Standing};
-use pontoon_testhost::{Batch, Group, Packet, Step, apply};
+use pontoon_testhost::{Batch, Group, Step, apply};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
@@ -42,7 +42,7 @@ fn leader_after_a_while(group: &mut Servers) -> Option<usize> {
 fn step_until(group: &mut Servers, seed: u64, is_done: impl Fn(&Raft) -> bool) {
     let mut rng = SmallRng::seed_from_u64(seed);
     let mut batches: [Option<(Batch, u64)>; 4] = Default::default();
-    let mut network: Vec<Packet> = Vec::new();
+    let mut network: Vec<pontoon_core::Outgoing> = Vec::new();
     for _ in 0..100_000 {
         let at = rng.random_range(0..4);
         let Some(raft) = &mut group.servers[at] else { continue };
@@ -51,11 +51,8 @@ fn step_until(group: &mut Servers, seed: u64, is_done: impl Fn(&Raft) -> bool) {
         match (rng.random_range(0..3), &mut batches[at]) {
             (0, _) => drop(apply(raft, now_ms, true)),
             (1, _) => {
-                for (m, label) in network
-                    .extract_if(.., |(m, _)| m.envelope.to == at as NodeId + 1)
-                    .take(1)
-                {
-                    raft.receive_labelled(now_ms, 0, m.envelope, &label).unwrap();
+                for m in network.extract_if(.., |m| m.envelope.to == at as NodeId + 1).take(1) {
+                    raft.receive(now_ms, 0, m.envelope).unwrap();
                 }
             }
             (_, None) => batches[at] = Batch::take(raft, now_ms).map(|batch| (batch, raft.status().commit_index)),
@@ -155,10 +152,8 @@ fn rule_90_a_read_waits_for_a_held_commit() {
         trio.now_ms,
     );
     let index = trio.raft(leader).propose_change(now_ms, change, false).unwrap().index;
-    for (m, label) in trio.settle(|m| !m.envelope.message.is_request()) {
-        trio.raft(leader)
-            .receive_labelled(now_ms, 0, m.envelope, &label)
-            .unwrap();
+    for m in trio.settle(|m| !m.envelope.message.is_request()) {
+        trio.raft(leader).receive(now_ms, 0, m.envelope).unwrap();
     }
     trio.settle(|m| matches!(m.envelope.message, Message::AppendEntriesReply(_)));
     assert_eq!((trio.commit(leader), trio.commit(follower)), (index - 1, index));

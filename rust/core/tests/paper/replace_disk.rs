@@ -30,11 +30,12 @@ impl Service {
         self.group.now_ms += 1;
         let (at, now_ms) = (id as usize - 1, self.group.now_ms);
         let config = Config::service(id, self.initial_voters.clone(), now_ms);
-        let restored = self.group.disks[at].0.clone();
-        let raft = match self.has_identities {
-            true => Raft::restore_with_identity(config, restored, now_ms, now_ms),
-            false => Raft::restore(config, restored, now_ms),
+        let config = Config {
+            without_identity: !self.has_identities,
+            incarnation: Some(now_ms),
+            ..config
         };
+        let raft = Raft::restore(config, self.group.disks[at].0.clone(), now_ms);
         self.group.servers[at] = Some(raft.unwrap());
     }
 

@@ -43,27 +43,18 @@ fn committed_entries() -> Apply {
 
 #[test]
 fn restore_returns_the_stored_snapshot_once_and_first() {
-    let plain = Raft::restore(config(), stored(), 0);
-    let with_identity = Raft::restore_with_identity(config(), stored(), 9, 0);
+    let without_identity = Config {
+        without_identity: true,
+        ..config()
+    };
+    let plain = Raft::restore(without_identity, stored(), 0);
+    let with_identity = Raft::restore(config(), stored(), 0);
     for mut raft in [plain.unwrap(), with_identity.unwrap()] {
         assert_eq!(raft.status().delivered_index, 0, "a read must not be served yet");
         let want = [Apply::Snapshot(snapshot(2, "a b")), committed_entries()];
         assert_eq!(applies(&mut raft), want);
         assert_eq!(raft.status().delivered_index, 3);
     }
-}
-
-/// Without labels, a server with an identity would run and detect nothing.
-#[test]
-fn a_server_with_an_identity_rejects_plain_receive() {
-    let envelope = Envelope {
-        from: 2,
-        to: 1,
-        message: append(1).message.into_message(),
-    };
-    let mut raft = Raft::restore_with_identity(config(), stored(), 9, 0).unwrap();
-    let error = raft.receive(0, 0, envelope).unwrap_err();
-    assert!(error.to_string().contains("receive_labelled"), "{error}");
 }
 
 #[test]
@@ -98,7 +89,17 @@ fn a_leaders_snapshot_replaces_a_stored_one_that_was_not_taken() {
         done: true,
     });
     let (from, to) = (2, 1);
-    raft.receive(0, 0, Envelope { from, to, message }).unwrap();
+    raft.receive(
+        0,
+        0,
+        Envelope {
+            from,
+            to,
+            message,
+            label: Label::Absent,
+        },
+    )
+    .unwrap();
     assert_eq!(applies(&mut raft), [], "the newer snapshot is not durable yet");
     assert!(raft.take_work(0).is_some());
     raft.work_done(0);

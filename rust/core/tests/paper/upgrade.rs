@@ -2,7 +2,7 @@
 //! members or the roster (rule 78).
 
 use pontoon_core::{Ballot, Change, Config, IdentityStatus, Message, NodeId, Outgoing, Raft, Role, Standing};
-use pontoon_testhost::{Batch, Group, Packet, Step};
+use pontoon_testhost::{Batch, Group, Step};
 
 use crate::kit::trio::Trio;
 
@@ -50,9 +50,9 @@ impl Cluster {
     }
 
     /// Returns the receiver, whose work is left for later.
-    fn deliver(&mut self, (Outgoing { envelope, .. }, label): Packet) -> usize {
+    fn deliver(&mut self, Outgoing { envelope, .. }: Outgoing) -> usize {
         let (at, now_ms) = (envelope.to as usize - 1, self.group.now_ms);
-        self.raft(at).receive_labelled(now_ms, 0, envelope, &label).unwrap();
+        self.raft(at).receive(now_ms, 0, envelope).unwrap();
         at
     }
 
@@ -211,7 +211,7 @@ fn a_heartbeat_from_before_the_upgrade_does_not_make_a_wiped_server_foreign() {
         assert!(trio.elects());
         let leader = trio.propose();
         let wiped = (leader + 1) % 3;
-        let (mut heartbeat, label) = trio.intercept(leader, wiped);
+        let mut heartbeat = trio.intercept(leader, wiped);
         let Message::AppendEntries(m) = &mut heartbeat.message else {
             panic!("{heartbeat:?}")
         };
@@ -224,7 +224,7 @@ fn a_heartbeat_from_before_the_upgrade_does_not_make_a_wiped_server_foreign() {
         trio.bootstrap(wiped, &[1, 2, 3]);
         trio.start(&[wiped]);
         let now_ms = trio.now_ms;
-        trio.raft(wiped).receive_labelled(now_ms, 0, heartbeat, &label).unwrap();
+        trio.raft(wiped).receive(now_ms, 0, heartbeat).unwrap();
         trio.run(10_000);
         assert!(trio.commit(wiped) > 1, "after entry {prev_log_index}");
     }

@@ -2,7 +2,7 @@
 
 use super::PontoonBytes;
 
-/// The result of pontoon_get_identity. A node from pontoon_make_with_identity has a storage ID and
+/// The result of pontoon_get_identity. A node with an identity has a storage ID and
 /// a cluster ID, with which it detects servers that have lost their storage or belong to another
 /// cluster. This struct holds both IDs, and the problems that were detected.
 #[repr(C)]

@@ -1,60 +1,20 @@
 //! Nodes that detect lost and foreign storage.
 
-use libc::c_char;
 use pontoon_core::Probed;
 
 use super::input;
-use super::make::make_node;
 use super::members::refused;
 use crate::abi::*;
 use crate::boundary::with_node;
 use crate::failure::Failure;
 use crate::{codec, raw};
 
-/// Like pontoon_make, but the node also detects servers that have lost their storage or belong to
-/// another cluster. It requires PONTOON_PROFILE_SERVICE.
-///
-/// The node has an identity, which it stores and sends with its messages: a storage ID and a
-/// cluster ID. Messages from other clusters are rejected. A server that restarts with empty storage
-/// has forgotten its votes and its log, so it does not count toward a majority until a leader has
-/// brought it up to date.
-///
-/// Pass a new random `storage_id` in every call. It is ignored if `stored` already has an identity.
-///
-/// Your storage code needs no change. The identity reaches it in special log entries, of kind
-/// PONTOON_ENTRY_CHANGE with a first byte of 3. Store them like any other entry. pontoon_apply
-/// never returns them.
-///
-/// An existing cluster can switch from pontoon_make to this function one server at a time. A server
-/// cannot switch back. Once the cluster has chosen its ID, new servers must use this function too.
-///
-/// In one case, pontoon_apply returns index 1 twice. Suppose that you restart a server on an empty
-/// disk, and give it a first log entry that lists the initial members. If the leader has a
-/// different list, or none, the server discards your entry, and applies the cluster's first entry
-/// as well.
-///
-/// Errors: as for pontoon_make, and UNKNOWN_PEER (the incremental state is another server's).
-#[unsafe(no_mangle)]
-#[must_use]
-pub unsafe extern "C" fn pontoon_make_with_identity(
-    config: *const PontoonConfig,
-    stored: *const PontoonStored,
-    storage_id: u64,
-    now_ms: u64,
-    node: *mut PontoonNode,
-    error: *mut c_char,
-    error_len: usize,
-) -> PontoonStatus {
-    // SAFETY: the caller's pointers are valid during this call.
-    unsafe { make_node(config, stored, Some(storage_id), now_ms, node, error, error_len) }
-}
-
 /// Returns the node's storage ID and cluster ID, and what it has detected about servers with lost
 /// storage or from other clusters. It clears PONTOON_READY_IDENTITY. What `*identity` points to is
 /// valid until the next pontoon_get_identity or pontoon_free.
 ///
-/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, NO_WORK (the node is
-/// not from pontoon_make_with_identity).
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, NO_WORK (the node has
+/// no identity).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_get_identity(node: PontoonNode, identity: *mut PontoonIdentity) -> PontoonStatus {
@@ -106,8 +66,7 @@ pub unsafe extern "C" fn pontoon_take_losses(node: PontoonNode, losses: *mut Pon
 /// at an address. Pass that server's ID as `to`; it may be this node's own ID. Send the probe to
 /// the address, and pass the reply to pontoon_check_probe, not to pontoon_receive.
 ///
-/// A probe changes nothing on its receiver. Any node that uses PONTOON_PROFILE_SERVICE replies to
-/// it, whatever its version of Pontoon.
+/// A probe changes nothing on its receiver. Any node that uses PONTOON_PROFILE_SERVICE replies to it.
 ///
 /// The probe is written to `buffer`, up to `len` bytes. `*needed` is set to its full length, which
 /// is below 64.
@@ -123,8 +82,8 @@ pub unsafe extern "C" fn pontoon_probe(
     needed: *mut usize,
 ) -> PontoonStatus {
     with_node(node, |node| {
-        let ((envelope, label), mut request) = (node.raft.probe(to), Vec::new());
-        codec::encode_labelled(&envelope, &label, &mut request)?;
+        let (envelope, mut request) = (node.raft.probe(to), Vec::new());
+        codec::encode_message(&envelope, &mut request)?;
         // SAFETY: the caller's pointers are valid during this call.
         unsafe { raw::write_array(&request, buffer, len, needed) }
     })
@@ -153,8 +112,8 @@ pub unsafe extern "C" fn pontoon_check_probe(
         }
         // SAFETY: the caller's pointers are valid during this call.
         let data = unsafe { raw::slice(data, len, "data")? };
-        let (envelope, label) = codec::decode_for(node.has_identity, data)?;
-        let probed = node.raft.check_probe(to, &envelope, &label);
+        let envelope = codec::decode_for(node.has_identity, data)?;
+        let probed = node.raft.check_probe(to, &envelope);
         if let Probed::Rejected(reason) = probed {
             return Err(Failure::UnknownPeer(reason));
         }
@@ -176,8 +135,8 @@ pub unsafe extern "C" fn pontoon_check_probe(
 /// In the log, a recovery is a term above 1 that has only membership changes. The last of them names
 /// only this server. Their number is not specified. A leader's term starts with a no-op instead.
 ///
-/// Errors: the common errors (see the top of this file), STRUCT_SIZE, MEMBERS (the node is not from
-/// pontoon_make_with_identity, or its storage has no data to recover).
+/// Errors: the common errors (see the top of this file), STRUCT_SIZE, MEMBERS (the node has no
+/// identity, or its storage has no data to recover).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_recover(

@@ -82,7 +82,7 @@ pub unsafe extern "C" fn pontoon_last_error(
 /// Decodes the `len` bytes of any PontoonMessage into `*info`. It is for programs that observe the
 /// network.
 ///
-/// It also accepts the data of a stored entry that holds an identity (see pontoon_make_with_identity).
+/// It also accepts the data of a stored entry that holds an identity (see pontoon_make).
 /// `info->from` is then the server that the storage belongs to, and the other fields are 0.
 ///
 /// Errors: NULL, STRUCT_SIZE, TOO_LARGE, VERSION, DECODE.

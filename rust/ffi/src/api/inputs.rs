@@ -50,15 +50,13 @@ pub unsafe extern "C" fn pontoon_receive(
         let step = unsafe { step_out(step)? };
         // SAFETY: as above.
         let data = unsafe { raw::slice(data, len, "data")? };
-        let (envelope, label) = codec::decode_for(node.has_identity, data)?;
+        let envelope = codec::decode_for(node.has_identity, data)?;
         let needs_snapshot = node.carries_snapshots && node.raft.needs_snapshot(&envelope.message);
-        if needs_snapshot && node.raft.accepts_label(&envelope, &label) {
+        if needs_snapshot && node.raft.accepts_label(&envelope) {
             return Err(Failure::Snapshot);
         }
         let now_ms = node.clock(now_ms);
-        node.raft
-            .receive_labelled(now_ms, ticket, envelope, &label)
-            .map_err(refused)?;
+        node.raft.receive(now_ms, ticket, envelope).map_err(refused)?;
         write_step(step, node);
         Ok(())
     })
@@ -88,7 +86,7 @@ pub unsafe extern "C" fn pontoon_receive_snapshot(
         let step = unsafe { step_out(step)? };
         // SAFETY: as above.
         let data = unsafe { raw::slice(data, len, "data")? };
-        let (mut envelope, label) = codec::decode_for(node.has_identity, data)?;
+        let mut envelope = codec::decode_for(node.has_identity, data)?;
         let Message::InstallSnapshot(m) = &mut envelope.message else {
             return Err(Failure::Decode("the message has no snapshot".into()));
         };
@@ -100,9 +98,7 @@ pub unsafe extern "C" fn pontoon_receive_snapshot(
             (m.members, m.data) = (given.members, given.data);
         }
         let now_ms = node.clock(now_ms);
-        node.raft
-            .receive_labelled(now_ms, ticket, envelope, &label)
-            .map_err(refused)?;
+        node.raft.receive(now_ms, ticket, envelope).map_err(refused)?;
         write_step(step, node);
         Ok(())
     })

@@ -30,6 +30,7 @@ fn append(entries: Vec<Entry>) -> Envelope {
             entries,
             leader_commit: 5,
         }),
+        label: Label::Absent,
     }
 }
 
@@ -56,40 +57,40 @@ fn messages_survive() {
 /// A labelled heartbeat, from a cluster with a final ID and a roster of one server.
 const LABELLED: &[u8] = include_bytes!("labelled.message");
 
-fn encoded_with(envelope: &Envelope, label: &Label) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    encode_labelled(envelope, label, &mut bytes).unwrap();
-    bytes
-}
-
 #[test]
 fn the_labelled_format_stays_readable() {
-    let (envelope, label) = decode_labelled(LABELLED).unwrap();
-    assert_eq!(envelope, append(Vec::new()));
-    assert!(matches!(label, Label::Present(_)));
+    let envelope = decode_message(LABELLED).unwrap();
+    assert_eq!(
+        (envelope.from, envelope.to, &envelope.message),
+        (1, 2, &append(Vec::new()).message)
+    );
+    assert!(matches!(envelope.label, Label::Present(_)));
     // Today's encoding adds the commit index and one unconfirmed server, as three records.
-    let encoded = encoded_with(&envelope, &label);
-    assert_eq!(encoded.len(), LABELLED.len() + 3 * 25);
-    assert_eq!(decode_labelled(&encoded).unwrap(), (envelope, label));
+    assert_eq!(encoded(&envelope).len(), LABELLED.len() + 3 * 25);
+    assert_eq!(decode_message(&encoded(&envelope)).unwrap(), envelope);
     for len in 0..LABELLED.len() {
         assert!(
-            matches!(decode_labelled(&LABELLED[..len]), Err(Failure::Decode(_))),
+            matches!(decode_message(&LABELLED[..len]), Err(Failure::Decode(_))),
             "{len} bytes"
         );
     }
 }
 
-/// A version without identities checks the version byte and gives the rest to bincode.
+/// A server without an identity checks the version byte and gives the rest to bincode.
 #[test]
 fn a_withheld_label_is_invisible_to_version_2() {
     let ids = [0, 250, 251, 0xffff, 0x1_0000, 0xffff_ffff, 1 << 32, u64::MAX];
     for (at, mut envelope) in samples(1000).filter(|(_, envelope)| envelope.message.is_request()) {
         (envelope.from, envelope.to) = (ids[at % 8], ids[at / 8 % 8]);
         for label in [Label::Absent, Label::Withheld] {
-            let bytes = encoded_with(&envelope, &label);
+            envelope.label = label;
+            let (bytes, plain) = (
+                encoded(&envelope),
+                (envelope.from, envelope.to, envelope.message.clone()),
+            );
             assert_eq!(bytes[0], MESSAGE_VERSION);
-            assert_eq!(read(&bytes[1..], "it").unwrap(), (envelope.clone(), bytes.len() - 1));
-            assert_eq!(decode_labelled(&bytes).unwrap(), (envelope.clone(), label));
+            assert_eq!(read(&bytes[1..], "it").unwrap(), (plain, bytes.len() - 1));
+            assert_eq!(decode_message(&bytes).unwrap(), envelope);
         }
     }
 }

@@ -38,7 +38,15 @@ static inline PontoonConfig config_of(uint64_t id, const uint64_t *voters, size_
     config.voters = voters;
     config.voters_len = voters_len;
     config.seed = id;
+    config.profile = PONTOON_PROFILE_LAB;
     return config;
+}
+
+/* The state of a server that has never run. */
+static inline const PontoonStored *empty_storage(void) {
+    static const PontoonStored empty = {
+        sizeof empty, 0, 0, 0, 1, {0, 0, {NULL, 0}, {NULL, 0}}, 0, NULL, 0, {NULL, 0}, {NULL, 0}, 0};
+    return &empty;
 }
 
 static inline PontoonState state_of(PontoonNode node) {

@@ -158,7 +158,7 @@ static void a_broken_disk(void) {
     sends = server->sends;
     CHECK_STATUS(PONTOON_ERR_STORAGE, pontoon_drain(server->node, host.now_ms, &callbacks, server, NULL));
     CHECK(server->sends - sends <= SERVERS - 1); /* early messages alone */
-    check_error(server->node, "stable storage failed");
+    check_error(server->node, "persist returned -1");
     CHECK_STATUS(PONTOON_ERR_STORAGE, pontoon_tick(server->node, host.now_ms, NULL));
     state.struct_size = sizeof state;
     CHECK_STATUS(PONTOON_ERR_STORAGE, pontoon_get_state(server->node, &state));

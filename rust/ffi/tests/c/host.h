@@ -45,6 +45,7 @@ static inline PontoonStored stored(const Slot *state, const Slot *snapshot) {
     PontoonStored stored;
     memset(&stored, 0, sizeof stored);
     stored.struct_size = sizeof stored;
+    stored.is_loaded = 1;
     stored.whole_state.data = state->data, stored.whole_state.len = state->len;
     stored.whole_snapshot.data = snapshot->data, stored.whole_snapshot.len = snapshot->len;
     return stored;
@@ -61,7 +62,7 @@ static inline int on_persist(void *context, const PontoonStored *change) {
     store(&server->state, change->whole_state);
     store(&server->snapshot, snapshot);
     server->persists++;
-    return 0;
+    return PONTOON_DONE;
 }
 
 /* Straight into the receiver. Its answer leaves when it is drained itself. */
@@ -73,7 +74,7 @@ static inline void on_send(void *context, const PontoonMessage *message) {
     OK(pontoon_receive(to->node, server->host->now_ms, message->ticket, message->data.data, message->data.len, NULL));
 }
 
-static inline void on_apply(void *context, const PontoonApply *apply) {
+static inline int on_apply(void *context, const PontoonApply *apply) {
     Server *server = (Server *)context;
     size_t at;
     CHECK(apply->struct_size == sizeof *apply);
@@ -82,7 +83,7 @@ static inline void on_apply(void *context, const PontoonApply *apply) {
         CHECK(apply->snapshot.data.len == (apply->snapshot.index + 1) * sizeof server->log[0]);
         memcpy(server->log, apply->snapshot.data.data, apply->snapshot.data.len);
         server->applied = apply->snapshot.index;
-        return;
+        return PONTOON_DONE;
     }
     CHECK(apply->entries_len > 0);
     for (at = 0; at < apply->entries_len; at++) {
@@ -92,6 +93,7 @@ static inline void on_apply(void *context, const PontoonApply *apply) {
         memcpy(&server->log[entry->index], entry->data.data, entry->data.len);
         server->applied = entry->index;
     }
+    return PONTOON_DONE;
 }
 
 static inline PontoonCallbacks callbacks_of_host(void) {
@@ -117,8 +119,10 @@ static inline void boot(Server *server) {
     server->applied = 0;
     memset(server->log, 0, sizeof server->log);
     if (server->snapshot.len > 0) {
-        memcpy(server->log, server->snapshot.data, server->snapshot.len);
-        server->applied = server->snapshot.len / sizeof server->log[0] - 1;
+        PontoonApply first;
+        first.struct_size = sizeof first;
+        OK(pontoon_apply(server->node, 0, &first));
+        on_apply(server, &first);
     }
     CHECK(state_of(server->node).snapshot_index == server->applied);
 }

@@ -8,8 +8,9 @@ static PontoonStatus make(Server *server, uint64_t storage_id, uint32_t profile,
     PontoonStored disk = stored(&server->state, &server->snapshot);
     config.profile = profile;
     config.whole_state = 1;
-    if (storage_id == 0) return pontoon_make(&config, &disk, 0, &server->node, error, 512);
-    return pontoon_make_with_identity(&config, &disk, storage_id, 0, &server->node, error, 512);
+    config.without_identity = storage_id == 0;
+    config.incarnation = storage_id;
+    return pontoon_make(&config, &disk, 0, &server->node, error, 512);
 }
 
 static PontoonIdentity identity_of(const Server *server) {
@@ -36,10 +37,12 @@ int main(void) {
     uint32_t is_new = 0;
     char error[512] = "";
     server.id = 1;
-    CHECK_STATUS(PONTOON_ERR_CONFIG, make(&server, 7, PONTOON_PROFILE_LAB, error));
+    identity.struct_size = sizeof identity;
+    OK(make(&server, 7, PONTOON_PROFILE_LAB, error));
+    CHECK_STATUS(PONTOON_ERR_NO_WORK, pontoon_get_identity(server.node, &identity));
+    crash(&server);
 
     OK(make(&server, 0, PONTOON_PROFILE_SERVICE, error));
-    identity.struct_size = sizeof identity;
     CHECK_STATUS(PONTOON_ERR_NO_WORK, pontoon_get_identity(server.node, &identity));
     CHECK_STATUS(PONTOON_ERR_MEMBERS, pontoon_recover(server.node, 0, 99, NULL));
     crash(&server);

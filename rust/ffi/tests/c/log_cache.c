@@ -16,12 +16,12 @@ static int on_persist(void *context, const PontoonStored *change) {
     Server *server = (Server *)context;
     PontoonSave save;
     save.group = GROUP, save.change = change;
-    return pontoon_store_save(server->store, &save, 1, NULL, 0) != PONTOON_OK;
+    return pontoon_store_save(server->store, &save, 1, NULL, 0) == PONTOON_OK ? PONTOON_DONE : -1;
 }
 
 static void on_send(void *context, const PontoonMessage *message) { (void)context, (void)message; }
 
-static void on_apply(void *context, const PontoonApply *apply) {
+static int on_apply(void *context, const PontoonApply *apply) {
     Server *server = (Server *)context;
     size_t at;
     for (at = 0; at < apply->entries_len; at++) {
@@ -31,6 +31,7 @@ static void on_apply(void *context, const PontoonApply *apply) {
         CHECK(memcmp(entry->data.data, &server->applied, entry->data.len) == 0);
         server->applied++;
     }
+    return PONTOON_DONE;
 }
 
 static const PontoonCallbacks callbacks = {sizeof callbacks, on_persist, on_send, on_apply};

@@ -17,7 +17,7 @@ static void refuse(PontoonConfig config, const PontoonStored *stored, PontoonSta
     CHECK(node == 99);
 }
 
-#define BAD_CONFIG(change, expected, part) (config = good, change, refuse(config, NULL, expected, part))
+#define BAD_CONFIG(change, expected, part) (config = good, change, refuse(config, empty_storage(), expected, part))
 
 static void configurations(void) {
     static const uint64_t twice[] = {1, 2, 2};
@@ -34,15 +34,19 @@ static void configurations(void) {
     BAD_CONFIG(config.voters_len = (size_t)-1, PONTOON_ERR_CONFIG, "limit is 1024");
     BAD_CONFIG(config.voters = twice, PONTOON_ERR_CONFIG, "server 2 twice");
     BAD_CONFIG(config.id = 4, PONTOON_ERR_CONFIG, "this server, 4");
-    BAD_CONFIG(config.profile = 2, PONTOON_ERR_CONFIG, "profile is 2");
+    BAD_CONFIG(config.profile = 0, PONTOON_ERR_CONFIG, "profile is 0");
+    BAD_CONFIG(config.profile = 3, PONTOON_ERR_CONFIG, "profile is 3");
+    BAD_CONFIG(config.without_identity = 2, PONTOON_ERR_CONFIG, "without_identity is 2");
+    BAD_CONFIG(config.struct_size = offsetof(PontoonConfig, incarnation), PONTOON_ERR_STRUCT_SIZE, "compile against the header");
+    refuse(good, NULL, PONTOON_ERR_NULL, "PontoonStored is NULL");
     BAD_CONFIG(config.election_timeout_ms_min = 10, PONTOON_ERR_CONFIG, "heartbeat_interval_ms");
     BAD_CONFIG(config.max_append_bytes = PONTOON_COMMAND_BYTES_MAX + 1, PONTOON_ERR_CONFIG, "max_append_bytes");
     BAD_CONFIG(config.snapshot_chunk_bytes = (size_t)-1, PONTOON_ERR_CONFIG, "snapshot_chunk_bytes");
 
     CHECK_STATUS(PONTOON_ERR_NULL, pontoon_make(NULL, NULL, 0, &node, NULL, 0));
-    CHECK_STATUS(PONTOON_ERR_NULL, pontoon_make(&good, NULL, 0, NULL, NULL, 0));
+    CHECK_STATUS(PONTOON_ERR_NULL, pontoon_make(&good, empty_storage(), 0, NULL, NULL, 0));
     CHECK(node == 99 && strcmp(error, "untouched") == 0);
-    OK(pontoon_make(&good, NULL, 0, &node, error, sizeof error));
+    OK(pontoon_make(&good, empty_storage(), 0, &node, error, sizeof error));
     CHECK(strcmp(error, "untouched") == 0);
     OK(pontoon_free(node));
 }
@@ -55,6 +59,7 @@ static PontoonStored good_stored(void) {
     PontoonStored stored;
     memset(&stored, 0, sizeof stored);
     stored.struct_size = sizeof stored;
+    stored.is_loaded = 1;
     stored.term = 3, stored.has_vote = 1, stored.voted_for = 2;
     stored.snapshot.index = 3, stored.snapshot.term = 1;
     stored.entries_from = 4, stored.entries = entries, stored.entries_len = 2;
@@ -100,7 +105,9 @@ static void contradictions(void) {
     BAD_ENTRY(spoiled[1].data = junk, PONTOON_ERR_DECODE, "entry 5 is of kind 1 and has 17 bytes");
     BAD_ENTRY(spoiled[0].data = lost, PONTOON_ERR_NULL, "an entry's data is NULL");
     BAD_STORED(stored.whole_state = junk, PONTOON_ERR_DECODE, "both whole_state and plain fields");
-    memset(&stored, 0, sizeof stored), stored.struct_size = sizeof stored, stored.whole_state = junk;
+    memset(&stored, 0, sizeof stored), stored.struct_size = sizeof stored;
+    refuse(config, &stored, PONTOON_ERR_CONFIG, "fill PontoonStored with pontoon_store_load");
+    stored.is_loaded = 1, stored.whole_state = junk;
     refuse(config, &stored, PONTOON_ERR_DECODE, "no state of a Pontoon server");
     stored.whole_state = lost;
     refuse(config, &stored, PONTOON_ERR_NULL, "whole_state is NULL");
@@ -122,14 +129,14 @@ static void larger_structs(void) {
     PontoonNode node = 0;
     memset(&larger, 0, sizeof larger);
     larger.config = config_of(1, voters, 3);
-    OK(pontoon_make(&larger.config, NULL, 0, &node, NULL, 0));
+    OK(pontoon_make(&larger.config, empty_storage(), 0, &node, NULL, 0));
     memset(&state, 0xff, sizeof state);
     state.state.struct_size = sizeof state;
     CHECK_STATUS(PONTOON_ERR_STRUCT_SIZE, pontoon_get_state(node, &state.state));
     CHECK(state.state.id == UINT64_MAX && state.later == UINT64_MAX);
     OK(pontoon_free(node));
     larger.config.struct_size = sizeof larger;
-    CHECK_STATUS(PONTOON_ERR_STRUCT_SIZE, pontoon_make(&larger.config, NULL, 0, &node, error, sizeof error));
+    CHECK_STATUS(PONTOON_ERR_STRUCT_SIZE, pontoon_make(&larger.config, empty_storage(), 0, &node, error, sizeof error));
     CHECK(strstr(error, "compile against the header of this library") != NULL);
 }
 

@@ -7,7 +7,7 @@ static const uint64_t voters[] = {1, 2, 3};
 static PontoonNode make(void) {
     PontoonConfig config = config_of(1, voters, 3);
     PontoonNode node = 0;
-    OK(pontoon_make(&config, NULL, 0, &node, NULL, 0));
+    OK(pontoon_make(&config, empty_storage(), 0, &node, NULL, 0));
     return node;
 }
 
@@ -16,9 +16,12 @@ static PontoonNode make(void) {
 static void on_send(void *context, const PontoonMessage *message) { (void)context, (void)message; }
 static int on_persist(void *context, const PontoonStored *change) {
     (void)context, (void)change;
-    return 0;
+    return PONTOON_DONE;
 }
-static void on_apply(void *context, const PontoonApply *apply) { (void)context, (void)apply; }
+static int on_apply(void *context, const PontoonApply *apply) {
+    (void)context, (void)apply;
+    return PONTOON_DONE;
+}
 
 static void refuse_all(PontoonNode node, PontoonStatus expected) {
     PontoonCallbacks callbacks = {sizeof callbacks, on_persist, on_send, NULL};
@@ -202,7 +205,7 @@ static void times(void) {
     OK(pontoon_free(node));
     {
         PontoonConfig config = config_of(1, voters, 3);
-        OK(pontoon_make(&config, NULL, UINT64_MAX, &node, NULL, 0));
+        OK(pontoon_make(&config, empty_storage(), UINT64_MAX, &node, NULL, 0));
         OK(pontoon_tick(node, 0, &step));
         OK(pontoon_free(node));
     }
@@ -218,7 +221,7 @@ static void alone(void) {
     uint8_t *reference = (uint8_t *)calloc(1, PONTOON_COMMAND_BYTES_MAX + 1);
     CHECK(reference != NULL);
     config.snapshots_by_reference = 1;
-    OK(pontoon_make(&config, NULL, 0, &node, NULL, 0));
+    OK(pontoon_make(&config, empty_storage(), 0, &node, NULL, 0));
     OK(pontoon_tick(node, 0, &step));
     OK(pontoon_tick(node, step.deadline_ms, NULL));
     OK(pontoon_drain(node, 0, &callbacks, NULL, NULL));
@@ -230,7 +233,8 @@ static void alone(void) {
     OK(pontoon_snapshot(node, 0, 1, reference, PONTOON_COMMAND_BYTES_MAX, NULL));
     OK(pontoon_free(node));
     memset(&stored, 0, sizeof stored);
-    stored.struct_size = sizeof stored, stored.snapshot.index = stored.snapshot.term = stored.term = 1;
+    stored.struct_size = sizeof stored, stored.is_loaded = 1;
+    stored.snapshot.index = stored.snapshot.term = stored.term = 1;
     stored.snapshot.data.data = reference, stored.snapshot.data.len = PONTOON_COMMAND_BYTES_MAX + 1;
     CHECK_STATUS(PONTOON_ERR_TOO_LARGE, pontoon_make(&config, &stored, 0, &node, NULL, 0));
     free(reference);
@@ -270,7 +274,7 @@ static void strangers(void) {
     PontoonWork work;
     size_t at;
     work.struct_size = sizeof work;
-    OK(pontoon_make(&config, NULL, 0, &stranger, NULL, 0));
+    OK(pontoon_make(&config, empty_storage(), 0, &stranger, NULL, 0));
     OK(pontoon_tick(stranger, 0, &step));
     OK(pontoon_tick(stranger, step.deadline_ms, &step));
     OK(pontoon_work(stranger, 0, &work));
@@ -321,7 +325,7 @@ static int persist_back(void *context, const PontoonStored *change) {
     try_all(reentry);
     CHECK(change->term == 1 && change->has_vote && change->voted_for == 1);
     if (reentry->kill_at_persist) OK(pontoon_kill(reentry->node));
-    return 0;
+    return PONTOON_DONE;
 }
 
 static void from_callbacks(int kill_at_persist) {
@@ -362,7 +366,7 @@ static void a_failing_persist(void) {
     CHECK_STATUS(PONTOON_ERR_STORAGE, pontoon_drain(node, 0, &callbacks, &calls, NULL));
     CHECK(calls == 1);
     refuse_all(node, PONTOON_ERR_STORAGE);
-    check_error(node, "storage failed");
+    check_error(node, "persist returned 5");
     OK(pontoon_free(node));
 }
 
@@ -395,7 +399,7 @@ static void around(void) {
     size_t at;
     for (at = 0; at < 3; at++) {
         PontoonConfig config = config_of(at + 1, voters, 3);
-        OK(pontoon_make(&config, NULL, 0, &ring.nodes[at], NULL, 0));
+        OK(pontoon_make(&config, empty_storage(), 0, &ring.nodes[at], NULL, 0));
     }
     OK(pontoon_tick(ring.nodes[0], 0, &step));
     ring.now_ms = step.deadline_ms;

@@ -8,7 +8,7 @@ static PontoonNode make_single(uint64_t *now_ms) {
     PontoonNode node = 0;
     PontoonWork work;
     PontoonStep step = {sizeof step, 0, 0, 0};
-    OK(pontoon_make(&config, NULL, *now_ms, &node, NULL, 0));
+    OK(pontoon_make(&config, empty_storage(), *now_ms, &node, NULL, 0));
     CHECK(node != 0);
     OK(pontoon_tick(node, *now_ms, &step));
     CHECK(step.ready == 0 && step.deadline_ms > *now_ms);
@@ -115,13 +115,16 @@ static void a_restart(void) {
     PontoonNode node = make_single(&now_ms), second = 0;
     uint64_t *voters = (uint64_t *)malloc(sizeof *voters);
     PontoonConfig config;
+    PontoonStored loaded;
     PontoonWork work;
     CHECK(voters != NULL);
     voters[0] = 1;
     config = config_of(1, voters, 1);
     OK(pontoon_start(node, now_ms, text("first"), 5, NULL, NULL));
     work = take_work(node, now_ms);
-    OK(pontoon_make(&config, work.persist, now_ms, &second, NULL, 0));
+    loaded = *work.persist;
+    loaded.is_loaded = 1;
+    OK(pontoon_make(&config, &loaded, now_ms, &second, NULL, 0));
     OK(pontoon_free(node));
     free(voters);
     CHECK(state_of(second).last_index == 1 && state_of(second).term == 1 && state_of(second).stable_index == 1);

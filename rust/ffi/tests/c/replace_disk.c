@@ -9,7 +9,7 @@ static size_t initial_voters_len;
 static int has_identities;
 
 /* Keeps the commands in server->log, and their number in server->applied. */
-static void apply_commands(void *context, const PontoonApply *apply) {
+static int apply_commands(void *context, const PontoonApply *apply) {
     Server *server = (Server *)context;
     size_t at;
     for (at = 0; at < apply->entries_len; at++) {
@@ -17,6 +17,7 @@ static void apply_commands(void *context, const PontoonApply *apply) {
         if (entry->kind != PONTOON_ENTRY_COMMAND) continue;
         memcpy(&server->log[server->applied++], entry->data.data, sizeof server->log[0]);
     }
+    return PONTOON_DONE;
 }
 
 static void drain(Server *server) {
@@ -37,18 +38,16 @@ static void run(Host *host, int rounds) {
 }
 
 static Server *start(Host *host, uint64_t id) {
-    static uint64_t storage_id;
+    static uint64_t incarnation;
     Server *server = &host->servers[id - 1];
     PontoonConfig config = config_of(id, initial_voters, initial_voters_len);
     PontoonStored disk = stored(&server->state, &server->snapshot);
     config.profile = PONTOON_PROFILE_SERVICE;
     config.whole_state = 1;
     server->id = id, server->host = host, server->applied = 0;
-    if (has_identities) {
-        OK(pontoon_make_with_identity(&config, &disk, ++storage_id, host->now_ms, &server->node, NULL, 0));
-    } else {
-        OK(pontoon_make(&config, &disk, host->now_ms, &server->node, NULL, 0));
-    }
+    config.without_identity = !has_identities;
+    config.incarnation = ++incarnation;
+    OK(pontoon_make(&config, &disk, host->now_ms, &server->node, NULL, 0));
     return server;
 }
 

@@ -13,14 +13,17 @@ static int on_persist(void *context, const PontoonStored *change) {
     PontoonSave save;
     char error[256] = "";
     save.group = disk->group, save.change = change;
-    if (pontoon_store_save(disk->store, &save, 1, error, sizeof error) == PONTOON_OK) return 0;
+    if (pontoon_store_save(disk->store, &save, 1, error, sizeof error) == PONTOON_OK) return PONTOON_DONE;
     fprintf(stderr, "%s\n", error);
     return 1;
 }
 
 static void on_send(void *context, const PontoonMessage *message) { (void)context, (void)message; }
 
-static void on_apply(void *context, const PontoonApply *apply) { (void)context, (void)apply; }
+static int on_apply(void *context, const PontoonApply *apply) {
+    (void)context, (void)apply;
+    return PONTOON_DONE;
+}
 
 static const PontoonCallbacks callbacks = {sizeof callbacks, on_persist, on_send, on_apply};
 
@@ -132,7 +135,7 @@ static void kinds(const char *folder) {
     for (round = 0; round < 3; round++) {
         PontoonNode node;
         PontoonStore store;
-        OK(pontoon_make(&config, NULL, 0, &node, NULL, 0));
+        OK(pontoon_make(&config, empty_storage(), 0, &node, NULL, 0));
         OK(pontoon_store_open(folder, &store, NULL, 0));
         CHECK_STATUS(PONTOON_ERR_BAD_HANDLE, pontoon_store_drop(node, 1, NULL, 0));
         CHECK_STATUS(PONTOON_ERR_BAD_HANDLE, pontoon_store_close(node, NULL, 0));

@@ -39,7 +39,7 @@ static PontoonNode make_leader(void) {
     PontoonNode node = 0;
     PontoonStep step = {sizeof step, 0, 0, 0};
     PontoonWork work;
-    OK(pontoon_make(&config, NULL, 0, &node, NULL, 0));
+    OK(pontoon_make(&config, empty_storage(), 0, &node, NULL, 0));
     OK(pontoon_tick(node, 0, &step));
     OK(pontoon_tick(node, step.deadline_ms, NULL));
     work.struct_size = sizeof work;
@@ -68,12 +68,12 @@ typedef struct Shared {
 static int on_persist(void *context, const PontoonStored *change) {
     (void)context;
     CHECK(change->term > 0);
-    return 0;
+    return PONTOON_DONE;
 }
 
 static void on_send(void *context, const PontoonMessage *message) { (void)context, (void)message; }
 
-static void on_apply(void *context, const PontoonApply *apply) {
+static int on_apply(void *context, const PontoonApply *apply) {
     Shared *shared = (Shared *)context;
     size_t at;
     CHECK(pthread_mutex_lock(&shared->lock) == 0);
@@ -85,6 +85,7 @@ static void on_apply(void *context, const PontoonApply *apply) {
         CHECK(command[1] == shared->from_thread[command[0]]++);
     }
     CHECK(pthread_mutex_unlock(&shared->lock) == 0);
+    return PONTOON_DONE;
 }
 
 /* WORK_OUTSTANDING says that another thread takes care of it. */
@@ -218,7 +219,7 @@ static void two_drains(void) {
     for (at = 0; at < 2; at++) {
         PontoonConfig config = config_of(at + 1, two_voters, 2);
         PontoonStep step = {sizeof step, 0, 0, 0};
-        OK(pontoon_make(&config, NULL, 0, &pair.nodes[at], NULL, 0));
+        OK(pontoon_make(&config, empty_storage(), 0, &pair.nodes[at], NULL, 0));
         OK(pontoon_tick(pair.nodes[at], 0, &step));
         OK(pontoon_tick(pair.nodes[at], step.deadline_ms, &step));
         CHECK(state_of(pair.nodes[at]).role == PONTOON_ROLE_CANDIDATE);
@@ -248,7 +249,7 @@ static int persist_at_gate(void *context, const PontoonStored *change) {
     while (pontoon_last_error(gate->node, NULL, 0, NULL) != PONTOON_ERR_BAD_HANDLE) sched_yield();
     CHECK(change->entries_len == 1 && change->entries[0].data.data[0] == 'x');
     gate->left = 1;
-    return 0;
+    return PONTOON_DONE;
 }
 
 static void *drain_at_gate(void *argument) {

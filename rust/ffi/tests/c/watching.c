@@ -7,7 +7,7 @@ static PontoonNode make_of(size_t servers, size_t trace_events) {
     PontoonConfig config = config_of(1, voters, servers);
     PontoonNode node = 0;
     config.trace_events = trace_events;
-    OK(pontoon_make(&config, NULL, 0, &node, NULL, 0));
+    OK(pontoon_make(&config, empty_storage(), 0, &node, NULL, 0));
     return node;
 }
 
@@ -144,7 +144,7 @@ static void messages(void) {
     memset(&info, 0x55, sizeof info);
     info.struct_size = sizeof info;
     work.struct_size = sizeof work;
-    OK(pontoon_make(&config, NULL, 0, &voter, NULL, 0));
+    OK(pontoon_make(&config, empty_storage(), 0, &voter, NULL, 0));
     OK(pontoon_work(candidate, now_ms, &work));
     CHECK(work.messages_len == 2 && work.messages[0].to == 2);
     OK(pontoon_describe(work.messages[0].data.data, work.messages[0].data.len, &info));

@@ -43,9 +43,14 @@ impl Cluster {
             leader_commit: 0,
         });
         let now_ms = server.clock.read_ms(self.now_us);
-        let envelope = Envelope { from, to: me, message };
+        let envelope = Envelope {
+            from,
+            to: me,
+            message,
+            label: Label::Absent,
+        };
         let mut refused = false;
-        let stopped = guarded(|| refused = raft.receive_labelled(now_ms, 0, envelope, &Label::Absent).is_err());
+        let stopped = guarded(|| refused = raft.receive(now_ms, 0, envelope).is_err());
         let term = server.status.term;
         self.check(election_safety::check_impostor(at, term, refused || stopped.is_err()));
         self.crash(scenario, at);

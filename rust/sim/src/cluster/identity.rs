@@ -94,7 +94,7 @@ impl Cluster {
     }
 
     /// Returns whether a server accepts a message's label, or `None` if it cannot decode it.
-    pub(super) fn screen(&mut self, at: usize, envelope: &Envelope, label: &Label, sender: Sender) -> Option<bool> {
+    pub(super) fn screen(&mut self, at: usize, envelope: &Envelope, sender: Sender) -> Option<bool> {
         let (from, removed) = (envelope.from as usize - 1, self.oracle.members().removed);
         let is_replaced = sender.storage != self.servers[from].identity.sender.storage;
         let is_removed = |at: usize| removed >> at & 1 == 1;
@@ -102,7 +102,7 @@ impl Cluster {
         let server = &mut self.servers[at];
         let own = &mut server.identity;
         if !own.is_enabled {
-            let is_readable = !matches!(label, Label::Present(_));
+            let is_readable = !matches!(envelope.label, Label::Present(_));
             let holds = is_readable || own.is_excluded || is_removed(at);
             self.check(PROPERTY.require(holds, || format!("{} gets a label that it cannot read", name(at))));
             return is_readable.then_some(true);
@@ -128,7 +128,7 @@ impl Cluster {
                 own.rejects_until_ms[from] = own.conflict_until_ms[from];
             }
         }
-        let is_accepted = server.raft.as_ref()?.accepts_label(envelope, label);
+        let is_accepted = server.raft.as_ref()?.accepts_label(envelope);
         self.check(PROPERTY.require(!(is_foreign && is_accepted), || {
             format!("{} accepts a message from another cluster's {}", name(at), name(from))
         }));

@@ -14,7 +14,6 @@ mod stats;
 mod watch;
 
 use pontoon_core::{Bytes, Index, Label, Message, NodeId, Outgoing, Profile, Proposal, Raft, Role, Status};
-use pontoon_testhost::Packet;
 
 use crate::dice::mix;
 use crate::invariant::election_timer::Kind;
@@ -323,7 +322,7 @@ impl Cluster {
     }
 
     /// A message arrives.
-    pub(crate) fn receive(&mut self, scenario: &mut Scenario, at: usize, (outgoing, label): Packet, sender: Sender) {
+    pub(crate) fn receive(&mut self, scenario: &mut Scenario, at: usize, outgoing: Outgoing, sender: Sender) {
         let Outgoing {
             envelope,
             ticket: origin,
@@ -331,7 +330,7 @@ impl Cluster {
         let (from, is_request) = (envelope.from as usize - 1, envelope.message.is_request());
         self.trace
             .note(mix(mix(at as u64, envelope.from), envelope.message.term()));
-        let Some(is_accepted) = self.screen(at, &envelope, &label, sender) else {
+        let Some(is_accepted) = self.screen(at, &envelope, sender) else {
             return;
         };
         let kind = if is_accepted {
@@ -356,14 +355,12 @@ impl Cluster {
             _ => None,
         };
         let takes_round = is_accepted && matches!(envelope.message, Message::ReadIndex(_));
-        if !is_accepted && label == Label::Absent {
+        if !is_accepted && envelope.label == Label::Absent {
             let raft = server.raft.as_mut().expect("the caller saw it running");
-            let is_error = raft.receive_labelled(0, ticket, envelope, &label).is_err(); // the sender could read no rejection
+            let is_error = raft.receive(0, ticket, envelope).is_err(); // the sender could read no rejection
             return self.check(IDENTITY.require(is_error, || format!("{} takes a message without a label", name(at))));
         }
-        let result = self.input(at, |raft, now_ms| {
-            raft.receive_labelled(now_ms, ticket, envelope, &label)
-        });
+        let result = self.input(at, |raft, now_ms| raft.receive(now_ms, ticket, envelope));
         if let Err(error) = result {
             let text = format!("{} rejects a message from {}: {error}", name(at), name(from));
             return self.check(liveness::require(false, || text));

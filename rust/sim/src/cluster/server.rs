@@ -1,5 +1,7 @@
 //! One server as its host sees it.
 
+use std::collections::BTreeSet;
+
 use pontoon_core::{Apply, Config, Event, Index, Raft, Restored, Role, Status};
 use pontoon_testhost::Batch;
 
@@ -60,6 +62,8 @@ pub(crate) struct Server {
     /// The loop came round since the last input.
     pub(super) awake: bool,
     ticket: u64,
+    /// The numbers of the reads that it has sent to a leader, in all incarnations.
+    pub(super) read_numbers: BTreeSet<u64>,
     pub(super) watch: Watch,
     pub(super) handover: Option<Handover>,
 }
@@ -100,6 +104,7 @@ impl Server {
             wake_scheduled: false,
             awake: false,
             ticket: 0,
+            read_numbers: BTreeSet::new(),
             handover: None,
             watch: Watch::new(&Config::lab(1, vec![1], 0), 0),
         }

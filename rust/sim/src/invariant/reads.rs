@@ -10,6 +10,13 @@ const PROPERTY: Property = Property {
     section: "thesis §6.4",
 };
 
+/// A follower's request must have a number that it has never sent, or a late reply could complete it (rule 105).
+pub(crate) fn check_number(server: usize, is_new: bool) -> Checked {
+    PROPERTY.require(is_new, || {
+        format!("{} sends the number of an earlier read", name(server))
+    })
+}
+
 /// Every read that was asked: what was committed then.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Reads {

@@ -1,8 +1,7 @@
 //! A network that loses, repeats, delays, reorders and queues messages, and is cut
 //! here and there. Sometimes it tells a sender of a loss, sometimes wrongly.
 
-use pontoon_core::{Envelope, Message};
-use pontoon_testhost::Packet;
+use pontoon_core::{Envelope, Message, Outgoing};
 use rand::rngs::SmallRng;
 
 use super::{Happening, Scenario};
@@ -28,7 +27,7 @@ const CARRYING_FAILS: u32 = 200;
 
 #[derive(Clone)]
 struct InFlight {
-    packet: Packet,
+    packet: Outgoing,
     sender: Sender,
     /// For a reply, the sender of the request.
     requester: Option<Sender>,
@@ -184,10 +183,10 @@ impl Scenario {
         &mut self,
         cluster: &mut Cluster,
         from: usize,
-        packet: Packet,
+        packet: Outgoing,
         answers: Option<OpenRequest>,
     ) {
-        let (envelope, ticket) = (&packet.0.envelope, packet.0.ticket);
+        let (envelope, ticket) = (&packet.envelope, packet.ticket);
         let to = envelope.to as usize - 1;
         let (sender, receiver, number) = match answers {
             None => (from, to, ticket),
@@ -262,8 +261,8 @@ impl Scenario {
     }
 
     /// A message leaves a server that is not one of the simulated cluster's.
-    pub(super) fn transmit_from_outside(&mut self, cluster: &mut Cluster, packet: Packet, sender: Sender) {
-        let envelope = &packet.0.envelope;
+    pub(super) fn transmit_from_outside(&mut self, cluster: &mut Cluster, packet: Outgoing, sender: Sender) {
+        let envelope = &packet.envelope;
         cluster.trace.say(|| {
             format!(
                 "outside S{} -> S{}  {}",
@@ -324,7 +323,7 @@ impl Scenario {
         let message = self.network.in_flight[slot as usize]
             .as_ref()
             .expect("a message arrives once");
-        let (to, sender) = (message.packet.0.envelope.to as usize - 1, message.sender);
+        let (to, sender) = (message.packet.envelope.to as usize - 1, message.sender);
         let server = &cluster.servers[to];
         if !sender.is_outsider
             && message
@@ -347,11 +346,11 @@ impl Scenario {
         }
         let mut message = self.network.take(slot);
         if server.raft.is_none() {
-            let mut rng = dice(self.plan.seed, Purpose::Link, to as u64, message.packet.0.ticket);
+            let mut rng = dice(self.plan.seed, Purpose::Link, to as u64, message.packet.ticket);
             return self.lose(cluster, message.request, &mut rng);
         }
         if self.network.fetches_latest_snapshot {
-            substitute_snapshot(cluster, &mut message.packet.0.envelope);
+            substitute_snapshot(cluster, &mut message.packet.envelope);
         }
         cluster.receive(self, to, message.packet, sender);
     }

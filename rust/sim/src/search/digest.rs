@@ -49,7 +49,7 @@ fn numbered(envelope: &mut Envelope) -> Option<(usize, &mut u64)> {
         Message::AppendEntriesReply(m) => Some((to, &mut m.seq)),
         Message::InstallSnapshot(m) => Some((from, &mut m.seq)),
         Message::InstallSnapshotReply(m) => Some((to, &mut m.seq)),
-        // Votes and takeovers are told apart by their terms, reads by the host's number.
+        // Votes and takeovers are told apart by their terms, reads by a count.
         _ => None,
     }
 }

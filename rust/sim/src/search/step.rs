@@ -151,7 +151,7 @@ impl World {
                 )
             }
             Step::Deliver { message, again } => {
-                let Envelope { from, to, message } = &self.network[message].envelope;
+                let Envelope { from, to, message, .. } = &self.network[message].envelope;
                 let again = if again { ", and stays in flight" } else { "" };
                 format!("S{from} to S{to}: {message:?}{again}")
             }

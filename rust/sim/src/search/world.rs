@@ -7,7 +7,7 @@ use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
 use pontoon_core::{
-    Apply, Bytes, Change, Config, Envelope, Index, Label, NodeId, Payload, Profile, Raft, Role, Status,
+    Apply, Bytes, Change, Config, Envelope, Index, NodeId, Outgoing, Payload, Profile, Raft, Role, Status,
 };
 use pontoon_testhost::{self as host, Batch, Disk};
 
@@ -24,7 +24,6 @@ use crate::sealed;
 /// A message in the network.
 pub(super) struct InFlight {
     pub(super) envelope: Envelope,
-    label: Label,
     /// The sender's storage. It serves as the ID of a request, so that the reply names it too.
     storage_id: u64,
 }
@@ -180,7 +179,7 @@ impl World {
                 self.spent.duplicates += u8::from(again);
                 let at = sent.envelope.to as usize - 1;
                 self.input(at, |raft, now_ms| {
-                    raft.receive_labelled(now_ms, sent.storage_id, sent.envelope.clone(), &sent.label)
+                    raft.receive(now_ms, sent.storage_id, sent.envelope.clone())
                         .expect("a server's message is valid");
                 })
             }
@@ -355,16 +354,12 @@ impl World {
     }
 
     /// A reply travels on its request's connection, which does not outlast a change of disks.
-    fn send(&mut self, at: usize, (outgoing, label): host::Packet) -> Checked {
+    fn send(&mut self, at: usize, outgoing: Outgoing) -> Checked {
         self.oracle.sent(at, &outgoing)?;
         let envelope = outgoing.envelope;
         if envelope.message.is_request() || outgoing.ticket == self.nodes[envelope.to as usize - 1].storage_id {
             let storage_id = self.nodes[at].storage_id;
-            self.network.push(Rc::new(InFlight {
-                envelope,
-                label,
-                storage_id,
-            }));
+            self.network.push(Rc::new(InFlight { envelope, storage_id }));
         }
         Ok(())
     }
@@ -444,7 +439,7 @@ impl World {
                 numbers.digest(&outgoing.envelope).hash(&mut hasher);
             }
         }
-        let digest = |sent: &Rc<InFlight>| (numbers.digest(&sent.envelope), format!("{:?}", sent.label));
+        let digest = |sent: &Rc<InFlight>| numbers.digest(&sent.envelope);
         let mut messages: Vec<_> = self.network.iter().map(digest).collect();
         messages.sort_unstable();
         messages.hash(&mut hasher);

@@ -149,7 +149,7 @@ impl<F: Folder> Store<F> {
     }
 
     /// Like [`load`](Store::load), but leaves out the commands up to the stored commit index. Pass the
-    /// result to [`Raft::restore_outline`](pontoon_core::Raft::restore_outline).
+    /// result to [`Raft::restore`](pontoon_core::Raft::restore).
     ///
     /// # Errors
     /// [`Error::Damaged`], [`Error::Io`].

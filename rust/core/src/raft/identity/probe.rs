@@ -27,8 +27,8 @@ impl Raft {
     /// [`check_probe`](Raft::check_probe), not to [`receive`](Raft::receive).
     ///
     /// The request changes nothing on its receiver. Any server that is configured with
-    /// [`Profile::Service`](crate::Profile::Service) replies to it, whatever its version of Pontoon.
-    pub fn probe(&self, to: NodeId) -> (Envelope, Label) {
+    /// [`Profile::Service`](crate::Profile::Service) replies to it.
+    pub fn probe(&self, to: NodeId) -> Envelope {
         let message = Message::RequestVote(RequestVote {
             term: 1,
             last_log_index: 0,
@@ -38,12 +38,24 @@ impl Raft {
             known_term: 0,
         });
         let from = self.config.id ^ NodeId::from(to == self.config.id); // a server rejects its own requests
-        (Envelope { from, to, message }, Label::Withheld)
+        let label = Label::Withheld;
+        Envelope {
+            from,
+            to,
+            message,
+            label,
+        }
     }
 
     /// Checks the reply to a [`probe`](Raft::probe) request. The reply must come from server `to`, and
     /// that server must either belong to this cluster or be able to join it.
-    pub fn check_probe(&self, to: NodeId, Envelope { from, message, .. }: &Envelope, label: &Label) -> Probed {
+    pub fn check_probe(
+        &self,
+        to: NodeId,
+        Envelope {
+            from, message, label, ..
+        }: &Envelope,
+    ) -> Probed {
         if message.is_request() {
             return Probed::Rejected(format!("server {from} returned a request instead of a reply"));
         }
@@ -63,7 +75,7 @@ impl Raft {
                 "server {to} has no identity and is in term {term}, after this server's term {own_term}"
             )),
             _ => Probed::Rejected(format!(
-                "server {to} runs a version without identities, and this cluster has an ID: upgrade it"
+                "server {to} runs without an identity, and this cluster has an ID: upgrade it"
             )),
         }
     }

@@ -24,8 +24,9 @@ impl Raft {
     /// it is the log index that the state machine must reach before it serves the read. A lost message
     /// can leave the read without a result, so retry after an election timeout.
     ///
-    /// The caller chooses an ID for the request, and passes it as the argument `read`. Never reuse an
-    /// ID, even after a restart: a late reply to the old request could be taken for the new one.
+    /// The caller chooses an ID for the request, and passes it as the argument `read`. Do not give it to
+    /// another read while its result is outstanding. A follower keeps at most 65,536 reads outstanding, and
+    /// then drops the oldest.
     ///
     /// ```
     /// # use pontoon_core::{Config, Raft, ReadState, Restored};
@@ -49,6 +50,7 @@ impl Raft {
             Some(leader) if leader != self.config.id => {
                 let seq = self.next_seq();
                 let term = self.hard_state.term;
+                let read = self.forwarded_reads.begin(read);
                 self.send(leader, seq, Message::ReadIndex(ReadIndex { term, read }));
             }
             _ => self.add_read(Reader { peer: None, read }),
@@ -75,8 +77,9 @@ impl Raft {
     }
 
     pub(crate) fn on_read_index_reply(&mut self, m: ReadIndexReply) {
-        let ReadIndexReply { read, index, .. } = m;
-        self.read_states.push(ReadState { read, index });
+        if let Some(read) = self.forwarded_reads.finish(m.read) {
+            self.read_states.push(ReadState { read, index: m.index });
+        }
     }
 
     fn add_read(&mut self, reader: Reader) {

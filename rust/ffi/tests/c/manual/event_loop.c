@@ -39,6 +39,7 @@ int main(int argc, char **argv) {
     PontoonConfig config = {.struct_size = sizeof config, .id = 1, .voters = voters, .voters_len = 1};
     PontoonStored stored = {.struct_size = sizeof stored};
     Server server = {.id = 1};
+    config.profile = PONTOON_PROFILE_SERVICE;
     if (argc != 2 || pontoon_store_open(argv[1], &server.store, NULL, 0)) return 1;
     if (pontoon_store_load(server.store, server.id, &stored, NULL, 0)) return 1;
     if (pontoon_make(&config, &stored, now_ms(), &server.node, NULL, 0)) return 1;

@@ -53,7 +53,10 @@ impl Scenario {
         let at = members.min_by_key(|member| (*member < at, *member)).expect("a member");
         let is_busy = self.storage.copy.is_some() || self.storage.outsiders.is_some();
         match mistake {
-            Mistake::SwapDirectories => self.swap_directories(cluster, at),
+            Mistake::SwapDirectories => {
+                self.swap_directories(cluster, at);
+                self.change_voters(cluster, at);
+            }
             _ if is_busy || !self.is_protected(cluster, at) => {}
             Mistake::RollBack => self.storage.copy = Some((at, cluster.servers[at].disk.copy())),
             Mistake::ForeignDirectory | Mistake::ForeignRequests | Mistake::SwapAddresses => {
@@ -157,6 +160,17 @@ impl Scenario {
         self.storage.replaced_at = ends.max();
         cluster.trace.storage_fault(at, what);
         cluster.mount(at, disk, counts);
+    }
+
+    /// A server that has the cluster's ID, and no snapshot, must not start with other initial voters (rule 106).
+    fn change_voters(&mut self, cluster: &mut Cluster, at: usize) {
+        let (disk, mut config) = (cluster.servers[at].disk.contents(), self.plan.setup.config(at, 0));
+        if cluster.servers[at].identity.stored.has_cluster_id && disk.base() == 0 && !config.voters.is_empty() {
+            config.voters.push(99);
+            let started = disk.start(config, Some(1), 0);
+            cluster.trace.storage_fault(at, "is given other voters");
+            cluster.check(IDENTITY.require(started.is_err(), || format!("{} starts with other voters", name(at))));
+        }
     }
 
     /// A server must not start on another server's directory (rule 64).

@@ -2,7 +2,7 @@
 //! cluster with the same server IDs, or a server whose peers were rolled back (rules 65 and 69).
 
 use pontoon_core::{Config, NodeId, Outgoing};
-use pontoon_testhost::{Group, Packet};
+use pontoon_testhost::Group;
 use rand::Rng;
 
 use super::initial_disk;
@@ -121,7 +121,7 @@ impl Scenario {
     }
 
     /// A message from the simulated cluster reaches an outsider.
-    pub(in crate::scenario) fn deliver_outside(&mut self, cluster: &mut Cluster, (outgoing, label): Packet) {
+    pub(in crate::scenario) fn deliver_outside(&mut self, cluster: &mut Cluster, outgoing: Outgoing) {
         let Outgoing { envelope, ticket } = outgoing;
         let at = envelope.to as usize - 1;
         let Some(outsiders) = &mut self.storage.outsiders else {
@@ -131,7 +131,7 @@ impl Scenario {
         let Some(raft) = &mut outsiders.group.servers[at] else {
             return;
         };
-        let is_accepted = raft.accepts_label(&envelope, &label);
+        let is_accepted = raft.accepts_label(&envelope);
         cluster.check(IDENTITY.require(!(outsiders.is_foreign && is_accepted), || {
             format!(
                 "another cluster's {} accepts a message from S{}",
@@ -139,7 +139,7 @@ impl Scenario {
                 envelope.from
             )
         }));
-        if let Err(text) = guarded(|| _ = raft.receive_labelled(now_ms, ticket, envelope, &label)) {
+        if let Err(text) = guarded(|| _ = raft.receive(now_ms, ticket, envelope)) {
             cluster.check(IDENTITY.require(!outsiders.is_foreign, || text.clone()));
             (outsiders.group.servers[at], outsiders.stopped_with) = (None, Some(text));
         }
