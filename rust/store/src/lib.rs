@@ -175,6 +175,7 @@ mod format;
 mod group;
 mod manifest;
 mod migration;
+mod owner;
 mod record;
 mod recovery;
 mod report;
@@ -195,5 +196,7 @@ pub use discarded::DiscardedEnd;
 pub use error::Error;
 pub use files::{File, Folder};
 pub use format::Format;
+#[doc(hidden)] // for the C library
+pub use owner::Owner;
 pub use report::{GroupReport, Report, check};
 pub use store::{Location, Locator, Options, Store, StoredEntries};

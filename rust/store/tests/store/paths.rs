@@ -171,3 +171,19 @@ fn closing_replaces_a_deleted_manifest() {
     store.close().unwrap();
     assert_eq!(stored_entries(root.path()), 2);
 }
+
+#[test]
+fn concurrent_opens_create_a_common_parent() {
+    for _ in 0..20 {
+        let (root, start) = (tempfile::tempdir().unwrap(), std::sync::Barrier::new(4));
+        std::thread::scope(|scope| {
+            for server in 0..4 {
+                let (path, start) = (root.path().join(format!("new/parent/{server}")), &start);
+                scope.spawn(move || {
+                    start.wait();
+                    Store::open(path, SMALL).unwrap()
+                });
+            }
+        });
+    }
+}
