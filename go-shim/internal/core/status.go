@@ -30,6 +30,7 @@ const (
 	ErrBusy            Status = C.PONTOON_ERR_BUSY
 	ErrMembers         Status = C.PONTOON_ERR_MEMBERS
 	ErrSnapshot        Status = C.PONTOON_ERR_SNAPSHOT
+	ErrTruncated       Status = C.PONTOON_ERR_TRUNCATED
 )
 
 // Error calls pontoon_status_text for the status's general message.

@@ -37,6 +37,8 @@ pub(crate) enum Failure {
     OutOfRange(String),
     NoWork,
     WorkOutstanding(&'static str),
+    /// The error of a store that has a truncated file.
+    Truncated(Error),
     /// A callback of pontoon_drain did not return PONTOON_DONE.
     Callback {
         name: &'static str,
@@ -80,6 +82,7 @@ impl Failure {
             Failure::OutOfRange(_) => PontoonErrOutOfRange,
             Failure::NoWork => PontoonErrNoWork,
             Failure::WorkOutstanding(_) => PontoonErrWorkOutstanding,
+            Failure::Truncated(_) => PontoonErrTruncated,
             Failure::Callback { .. } => PontoonErrStorage,
             Failure::StructSize { .. } => PontoonErrStructSize,
             Failure::Busy(_) => PontoonErrBusy,
@@ -135,6 +138,7 @@ impl fmt::Display for Failure {
             Failure::NotLeader { leader: None } => f.write_str("not the leader, and none is known"),
             Failure::NoWork => f.write_str("there is nothing to do"),
             Failure::WorkOutstanding(text) => f.write_str(text),
+            Failure::Truncated(error) => error.fmt(f),
             Failure::Callback { name, result } => write!(
                 f,
                 "the callback {name} returned {result} instead of PONTOON_DONE, and the node has stopped"

@@ -110,6 +110,7 @@ fn facts() -> Vec<Fact> {
         PONTOON_ERR_BUSY PontoonErrBusy 17
         PONTOON_ERR_MEMBERS PontoonErrMembers 18
         PONTOON_ERR_SNAPSHOT PontoonErrSnapshot 19
+        PONTOON_ERR_TRUNCATED PontoonErrTruncated 20
     };
     let types = vec![
         ("sizeof(PontoonStatus)".to_string(), size_of::<PontoonStatus>() as i128),

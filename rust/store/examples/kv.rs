@@ -27,6 +27,7 @@ const COMMAND_BYTES_MAX: usize = 1 << 20;
 /// Above the largest command, `Config::max_append_bytes` and `Config::snapshot_chunk_bytes`.
 const FRAME_BYTES_MAX: usize = 4 << 20;
 const TIMEOUT: Duration = Duration::from_secs(2);
+const MARK_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
 #[derive(Serialize, Deserialize)]
@@ -85,6 +86,7 @@ impl Server {
     }
 
     fn run(&mut self, inbox: &Receiver<(Request, Reply)>) -> Result<()> {
+        let mut marked = Instant::now();
         loop {
             self.raft.tick(self.now_ms());
             while self.raft.has_work() || self.raft.has_apply() {
@@ -93,6 +95,10 @@ impl Server {
             }
             self.serve_reads();
             self.report_identity();
+            if marked.elapsed() >= MARK_INTERVAL {
+                self.store.mark_if_idle();
+                marked = Instant::now();
+            }
             // Sleep until a request or the deadline. Requests that are already queued share one sync.
             let wait = Duration::from_millis(self.raft.deadline_ms().saturating_sub(self.now_ms()));
             for (request, reply) in inbox.recv_timeout(wait).into_iter().chain(inbox.try_iter().take(256)) {

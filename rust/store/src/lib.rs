@@ -119,7 +119,8 @@
 //! manifest lists.
 //!
 //! Corruption that reaches the header of the last record looks like an incomplete write too, however many
-//! synced records it covers, unless the store was closed or began a segment after them. They are discarded.
+//! synced records it covers, unless the store was closed, [marked](Store::mark_if_idle) or began a segment
+//! after them. They are discarded.
 //! [`Store::discarded_end`] reports that, unless the rest of the file looks unused: it has only zeros, or,
 //! once files are being reused, it has no valid header and only zeros up to the next multiple of 4096 bytes.
 //!

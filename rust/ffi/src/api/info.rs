@@ -178,11 +178,12 @@ pub extern "C" fn pontoon_status_text(status: i32) -> *const c_char {
         12 => c"out of range",
         13 => c"nothing to do",
         14 => c"the last batch of work is not done",
-        15 => c"stable storage failed, the node is unusable",
+        15 => c"stable storage or a callback failed, the node is unusable",
         16 => c"struct_size is not known",
         17 => c"not possible yet",
         18 => c"the membership does not allow it",
         19 => c"the message refers to a snapshot that must be fetched first",
+        20 => c"a file of the store was truncated",
         PONTOON_TEXT_RELEASE => return concat!(env!("CARGO_PKG_VERSION"), "\0").as_ptr().cast(),
         _ => c"unknown status",
     };

@@ -411,14 +411,14 @@ static void around(void) {
 
 static void texts(void) {
     int status;
-    for (status = 0; status <= PONTOON_ERR_SNAPSHOT; status++) {
+    for (status = 0; status <= PONTOON_ERR_TRUNCATED; status++) {
         int other;
         CHECK(strlen(pontoon_status_text(status)) > 0);
         for (other = 0; other < status; other++) {
             CHECK(strcmp(pontoon_status_text(status), pontoon_status_text(other)) != 0);
         }
     }
-    CHECK(strcmp(pontoon_status_text(-1), pontoon_status_text(PONTOON_ERR_SNAPSHOT + 1)) == 0);
+    CHECK(strcmp(pontoon_status_text(-1), pontoon_status_text(PONTOON_ERR_TRUNCATED + 1)) == 0);
     CHECK(strlen(pontoon_status_text(INT32_MIN)) > 0);
     CHECK(pontoon_abi_version() == PONTOON_ABI_VERSION);
 }

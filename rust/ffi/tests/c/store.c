@@ -174,7 +174,7 @@ static void truncated_segment_is_reported(const char *folder) {
     OK(pontoon_store_open("truncated", &store, NULL, 0));
     OK(pontoon_store_save(store, &save, 1, NULL, 0));
     CHECK(truncate("truncated/log-1", 0) == 0);
-    CHECK_STATUS(PONTOON_ERR_STORAGE, pontoon_store_check_files(store, error, sizeof error));
+    CHECK_STATUS(PONTOON_ERR_TRUNCATED, pontoon_store_check_files(store, error, sizeof error));
     CHECK(strstr(error, "log-1: it was truncated") != NULL);
     OK(pontoon_store_close(store, NULL, 0));
     CHECK(chdir("/") == 0);

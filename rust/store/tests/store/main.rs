@@ -12,6 +12,7 @@ mod fixtures;
 mod foreign_files;
 mod identities;
 mod kit;
+mod marks;
 mod migration;
 mod page_cache;
 mod paths;

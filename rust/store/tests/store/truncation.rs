@@ -213,3 +213,15 @@ fn a_file_whose_length_cannot_be_read_counts_as_intact() {
     store.check_files().unwrap();
     append(&mut store, 1, 2, LONG).expect("a new segment can begin");
 }
+
+/// The save pads its record to the end of the segment, so the file has its length again.
+#[test]
+fn a_truncation_is_reported_although_the_next_save_restores_the_length() {
+    let root = tempfile::tempdir().unwrap();
+    let mut store = filled(root.path(), 1);
+    let path = root.path().join("log-1");
+    set_length(&path, 0);
+    append(&mut store, 1, 2, 10).unwrap();
+    assert_eq!(fs::metadata(&path).unwrap().len(), 4096);
+    assert!(store.check_files().is_err() && store.is_truncated());
+}
