@@ -107,10 +107,16 @@ func (v vocabulary) unknown(page string) (names []string) {
 	return names
 }
 
+// currentPages leaves out the changelog, which names what was removed.
+func currentPages(t *testing.T, root string) []string {
+	t.Helper()
+	return slices.DeleteFunc(pages(t, root), func(page string) bool { return page == "CHANGELOG.md" })
+}
+
 func TestDocumentsNameOnlyExistingIdentifiers(t *testing.T) {
 	root := root(t)
 	v := newVocabulary(sourceFiles(t, root))
-	for _, page := range pages(t, root) {
+	for _, page := range currentPages(t, root) {
 		for _, name := range v.unknown(read(t, filepath.Join(root, page))) {
 			if page == "go-shim/etcd/README.md" && strings.HasPrefix(name, "Test") { // etcd's own tests
 				continue

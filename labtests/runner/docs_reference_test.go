@@ -81,7 +81,7 @@ func unknownOptions(files map[string]string) func(page string) []string {
 func TestDocumentsNameOnlyExistingOptions(t *testing.T) {
 	root := root(t)
 	unknown := unknownOptions(sourceFiles(t, root))
-	for _, page := range pages(t, root) {
+	for _, page := range currentPages(t, root) {
 		for _, name := range unknown(read(t, filepath.Join(root, page))) {
 			t.Errorf("%s: the sources have no %s", page, name)
 		}

@@ -33,7 +33,7 @@ int main(void) {
     for (at = 0; at < work.early_len; at++) on_send(leader, &work.early[at]);
     for (at = 0; at < early.messages_len; at++) on_send(leader, &early.messages[at]);
     for (at = 0; at < SERVERS; at++) CHECK(state_of(host.servers[at].node).last_index == 4);
-    CHECK(on_persist(leader, work.persist) == 0);
+    CHECK(on_persist(leader, work.persist) == PONTOON_DONE);
     OK(pontoon_work_done(leader->node, host.now_ms, work.sequence, &step));
     CHECK(step.ready == PONTOON_READY_WORK && state_of(leader->node).stable_index == 2);
     settle(&host);

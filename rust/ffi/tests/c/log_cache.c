@@ -47,6 +47,7 @@ static void start(Server *server) {
     PontoonConfig config = config_of(1, voters, 1);
     PontoonStored stored;
     config.profile = PONTOON_PROFILE_SERVICE;
+    config.without_identity = 1; /* its entry would follow the snapshot, and keep the entries before it readable */
     stored.struct_size = sizeof stored;
     OK(pontoon_store_load_outline(server->store, GROUP, &stored, NULL, 0));
     CHECK(stored.entries_len < COMMANDS);
