@@ -31,9 +31,10 @@ func TestCheckFilesTellsEveryGroupWhetherTheLogWasTruncated(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		status := map[bool]error{true: core.ErrTruncated, false: core.ErrStorage}[isTruncated]
 		for _, group := range []uint64{1, 2} {
 			err := disk.Group(group).CheckFiles()
-			if !errors.Is(err, core.ErrStorage) || errors.Is(err, storageinfo.ErrTruncated) != isTruncated {
+			if !errors.Is(err, status) || errors.Is(err, storageinfo.ErrTruncated) != isTruncated {
 				t.Errorf("truncated %t, group %d: %v", isTruncated, group, err)
 			}
 		}
