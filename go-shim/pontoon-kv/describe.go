@@ -32,6 +32,8 @@ func (c *command) info() reply {
 		flags = set(status("write"), status("denyoom"))
 	case c.has(writes):
 		flags = set(status("write"))
+	case c.has(runsScript):
+		flags = set(status("noscript"), status("no_mandatory_keys"), status("movablekeys"))
 	case c.run != nil:
 		flags = set(status("readonly"))
 	}
@@ -86,16 +88,17 @@ func commandKeys(args [][]byte) reply {
 	cmd, _ := resolve(args)
 	if known := lookup(args[0]); known == nil {
 		return failure("ERR Invalid command specified")
-	} else if known.first == 0 {
+	} else if known.first == 0 && !known.has(runsScript) {
 		return failure("ERR The command has no key arguments")
 	} else if cmd == nil {
 		return failure("ERR Invalid number of arguments specified for command")
 	} else if cmd.name == "once" {
 		return commandKeys(args[3:])
 	}
-	keys := make([]reply, 0, len(args)/cmd.step)
+	step := max(cmd.step, 1)
+	keys := make([]reply, 0, len(args)/step)
 	for i, key := range cmd.keysOf(args) {
-		if i%cmd.step == 0 {
+		if i%step == 0 {
 			keys = append(keys, bulk(key))
 		}
 	}

@@ -170,6 +170,9 @@ func TestRepliesMatchRedis(t *testing.T) {
 		var history []string
 		for rng := rand.New(rand.NewPCG(seed, 0)); len(history) < 1000; {
 			i, args := rng.IntN(3)/2, randomCommand(rng, seed%4 >= 2)
+			if seed%8 >= 4 && rng.IntN(3) == 0 {
+				args = throughScript(rng, seed%4 >= 2)
+			}
 			isScan := args[0] == "KEYS" || args[0] == "SCAN"
 			// Versions of Redis disagree on whether a nested MULTI or WATCH fails the transaction.
 			if inMulti[i] && (isScan || args[0] == "MULTI" || args[0] == "WATCH") {

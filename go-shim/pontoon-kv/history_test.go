@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,7 +12,16 @@ import (
 )
 
 // operation is one on a register: an empty write reads.
-type operation struct{ key, write string }
+type operation struct {
+	key, write string
+	isSwap     bool // a write that also returns the old value
+}
+
+// swapScript is GETSET. Its reply shows whether it was atomic.
+const swapScript = "local old = redis.call('get', KEYS[1]) redis.call('set', KEYS[1], ARGV[1]) return old"
+
+// unknownReply stands for the reply to a write that may be executed at any time from its call on.
+const unknownReply = "?"
 
 // missing is the reply for a key that was never written.
 const missing = "$-1"
@@ -32,8 +42,8 @@ var register = porcupine.Model{
 	},
 	Init: func() any { return missing },
 	Step: func(state, input, output any) (bool, any) {
-		if write := input.(operation).write; write != "" {
-			return true, write
+		if o := input.(operation); o.write != "" {
+			return !o.isSwap || output == unknownReply || output == state, o.write
 		}
 		return output == state, state
 	},
@@ -80,13 +90,20 @@ func (w *workload) operate(cl *client, rng *rand.Rand) {
 		o.write = fmt.Sprint(number)
 		args = []string{"SET", o.key, o.write}
 	}
+	if isThroughScript := rng.IntN(3) == 0; isThroughScript && o.write != "" {
+		o.isSwap = true
+		args = []string{"EVAL", swapScript, "1", o.key, o.write}
+	} else if isThroughScript {
+		args = []string{"EVAL", "return redis.call('get', KEYS[1])", "1", o.key}
+	}
 	call := w.now()
 	reply, sent, err := cl.do(args...)
 	switch {
+	case err != nil && strings.HasPrefix(err.Error(), "-ERR unknown command"): // the last release has no scripts
 	case err == nil:
 		w.record(o, call, reply, w.now())
 	case o.write != "" && sent:
-		w.record(o, call, reply, 1<<62) // it may be executed at any time from now on
+		w.record(o, call, unknownReply, 1<<62)
 	}
 }
 

@@ -51,10 +51,19 @@ func rename(replaces bool) func(view, [][]byte) reply {
 	}
 }
 
+func hasFlushOptions(options [][]byte) bool {
+	return len(options) == 0 || (len(options) == 1 && (lower(options[0]) == "sync" || lower(options[0]) == "async"))
+}
+
 func (d view) flush(args [][]byte) reply {
-	if len(args) > 2 || len(args) == 2 && lower(args[1]) != "sync" && lower(args[1]) != "async" {
+	if !hasFlushOptions(args[1:]) {
 		return badSyntax
 	}
+	if d.draft != nil {
+		d.draft.flush()
+		return replyOK
+	}
+	d.touchWatchOfAll()
 	for key := range d.watches {
 		d.remove([]byte(key))
 	}
@@ -152,12 +161,23 @@ func ttl(unit timeUnit) func(view, [][]byte) reply {
 // scanKeys returns matching keys and the next cursor. It judges expiry by the log's clock, so a
 // server with a fast clock omits no key.
 func (d view) scanKeys(cursor uint64, count int64, pattern []byte) (keys []reply, next uint64) {
+	if d.draft != nil {
+		return d.draft.scanKeys(cursor, count, pattern)
+	}
 	next = d.keys.scan(cursor, count, func(key []byte, v value) {
-		if !v.hasExpired(d.now) && (string(pattern) == "*" || len(key)+len(pattern) == 0 || len(key) > 0 && matches(pattern, key)) {
+		if !v.hasExpired(d.now) && selects(pattern, key) {
 			keys = append(keys, bulk(key))
 		}
 	})
 	return keys, next
+}
+
+// selects reports whether KEYS lists a key for a pattern.
+func selects(pattern, key []byte) bool {
+	if len(key) == 0 {
+		return len(pattern) == 0 || string(pattern) == "*"
+	}
+	return string(pattern) == "*" || matches(pattern, key)
 }
 
 // matching is KEYS.

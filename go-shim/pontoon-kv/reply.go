@@ -21,6 +21,7 @@ type reply struct {
 const (
 	nullArray    = 'n'
 	encodedArray = 'e' // data is an array in RESP2, which takes far less memory than its items
+	encodedReply = 'r' // data is a reply in the client's protocol
 	alreadySent  = 's' // the command has written its reply itself
 )
 
@@ -63,6 +64,8 @@ func (r reply) write(w *bufio.Writer, resp3 bool) {
 	}
 	switch r.kind {
 	case alreadySent:
+	case encodedReply:
+		w.Write(r.data)
 	case encodedArray:
 		parseReply(r.data).write(w, resp3)
 	case ':':

@@ -95,6 +95,7 @@ func (d *database) Restore(snapshot raft.Snapshot) error {
 	d.keys, d.now, d.latest, d.once = fresh.keys, fresh.now, fresh.latest, fresh.once
 	d.publishSize()
 	d.clock.Observe(d.latest)
+	d.touchWatchOfAll()
 	for key := range d.watches {
 		d.touch([]byte(key))
 	}

@@ -34,6 +34,8 @@ func (b *batch) accepts(write *queuedWrite) bool {
 		return false
 	case write.watch == nil:
 		return true
+	case write.watch.isOfDraft:
+		return false // an earlier command could write one of its keys, or find that one has expired
 	default:
 		return !slices.ContainsFunc(write.watch.keys, b.mayWrite)
 	}
@@ -45,7 +47,7 @@ func (b *batch) add(write *queuedWrite) {
 	b.writes = append(b.writes, write)
 	b.group = append(b.group, write.group...)
 	b.bytes += sizeOf(write.group)
-	if write.watch != nil {
+	if write.watch != nil && !write.watch.isOfDraft {
 		b.guard.expires = earlierExpiry(b.guard.expires, write.watch.expires)
 	}
 	for _, args := range write.group {

@@ -43,6 +43,7 @@ type watchQueue struct {
 
 // executeWatched executes commands unless a watched key has changed or this server no longer leads.
 func (s *server) executeWatched(group [][][]byte, w *watch) (replies []reply, ok bool, err error) {
+	s.awaitReservation(group)
 	ctx, cancel := s.progress.untilStalled()
 	defer cancel()
 	// Read lets a leader without a majority abort the transaction, instead of leaving its outcome unknown.
