@@ -26,12 +26,12 @@ func TestServerWithSomeInitialMembersDoesNotCampaign(t *testing.T) {
 		w.must(torn.storage.Append(entries[:stored]))
 		w.programs[1] = torn
 		w.start(1, false)
-		w.loses = func(m Message) bool { return torn.hard.commit > 0 && fields(m).to == 1 }
+		w.loses = func(m Message) bool { return torn.hard.term > 0 && torn.lastIndex() > 0 && fields(m).to == 1 }
 		w.tick(2, w.config.ElectionTick)
 		w.tick(1, 4*w.config.ElectionTick)
 		w.must(torn.Campaign())
 		w.settle()
-		if torn.soft.RaftState != StateFollower || torn.applied != 1 {
+		if torn.soft.RaftState != StateFollower || torn.applied != 0 {
 			t.Fatalf("with %d stored entries, server 1 is a %v and has applied %q", stored, torn.soft.RaftState, torn.log)
 		}
 
@@ -72,7 +72,7 @@ func TestServerCampaignsOnceItHasAllInitialMembers(t *testing.T) {
 					hadRequest[to] = true
 					return c.losesFirstRequest
 				}
-				return fields(m).from == 1 && w.programs[to].hard.commit == c.received
+				return fields(m).from == 1 && w.programs[to].lastIndex() == c.received
 			}
 			w.settle()
 			w.must(w.programs[1].Campaign())
@@ -93,4 +93,61 @@ func TestServerCampaignsOnceItHasAllInitialMembers(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Server 1 starts empty, gets some of the entries that name the five initial members, and restarts.
+func TestRestartedServerWithSomeInitialMembersDoesNotCampaign(t *testing.T) {
+	peers := []Peer{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}, {ID: 5}}
+	for received := uint64(1); received < uint64(len(peers)); received++ {
+		w := &world{T: t, newRaft: newPontoon, config: *config(0, nil), programs: map[uint64]*program{}, sent: map[string]bool{}}
+		w.config.MaxSizePerMsg, w.config.MaxInflightMsgs = 0, 1
+		for _, peer := range peers[1:] {
+			w.must(w.start(peer.ID, false).Bootstrap(peers))
+		}
+		w.tick(2, 2*w.config.ElectionTick)
+		w.write(2, "acknowledged")
+		late := w.start(1, false)
+		w.loses = func(m Message) bool { return fields(m).to == 1 && late.lastIndex() == received }
+		w.tick(2, w.config.ElectionTick)
+		for range 2 {
+			w.start(1, false)
+			w.tick(1, 4*w.config.ElectionTick)
+			if late.lastIndex() != received || late.soft.RaftState != StateFollower {
+				t.Fatalf("with %d initial members, server 1 is a %v with %d entries", received, late.soft.RaftState, late.lastIndex())
+			}
+		}
+
+		w.loses = nil
+		w.tick(2, 4*w.config.ElectionTick)
+		if !slices.Equal(late.log, w.programs[2].log) {
+			t.Errorf("server 1 has applied %q, and the leader %q", late.log, w.programs[2].log)
+		}
+	}
+}
+
+// The first leader fails for good before it sends an entry. The others have only the entries of Bootstrap.
+func TestRestartedInitialMembersElectALeader(t *testing.T) {
+	peers := []Peer{{ID: 1}, {ID: 2}, {ID: 3}}
+	w := &world{T: t, newRaft: newPontoon, config: *config(0, nil), programs: map[uint64]*program{}, sent: map[string]bool{}}
+	for _, peer := range peers {
+		w.must(w.start(peer.ID, false).Bootstrap(peers))
+	}
+	w.loses = func(m Message) bool { return fields(m).typ == pb.MsgApp }
+	w.tick(1, 2*w.config.ElectionTick)
+	if voter := w.programs[2]; voter.hard.vote != 1 || voter.lastIndex() != 3 {
+		t.Fatalf("server 2 has %+v and %d entries", voter.hard, voter.lastIndex())
+	}
+	w.loses, w.isolated = nil, 1
+	w.start(2, true)
+	w.start(3, true)
+	w.tick(3, 2*w.config.ElectionTick)
+	w.tick(2, 2*w.config.ElectionTick)
+	if w.programs[2].soft.RaftState != StateLeader && w.programs[3].soft.RaftState != StateLeader {
+		t.Error("no leader is elected")
+	}
+}
+
+func (p *program) lastIndex() uint64 {
+	last, _ := p.storage.LastIndex() // a MemoryStorage never fails
+	return last
 }

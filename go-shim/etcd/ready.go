@@ -100,11 +100,20 @@ func (rn *RawNode) lead() uint64 {
 
 // hardState has the term and vote of the latest batch, and the commit index of now.
 func (rn *RawNode) hardState() hardState {
-	return hardState{rn.term, rn.vote, rn.state.CommitIndex}
+	return hardState{rn.term, rn.vote, rn.commitIndex()}
+}
+
+// commitIndex is the commit index that the program may know. It does not advance while initial members may be
+// missing, so the program applies none of them, and a restart can tell such a log from the one that Bootstrap writes.
+func (rn *RawNode) commitIndex() uint64 {
+	if rn.mayLackInitialMembers() {
+		return rn.hard.commit
+	}
+	return rn.state.CommitIndex
 }
 
 // deliverable is the last entry that is committed and stored.
-func (rn *RawNode) deliverable() uint64 { return min(rn.state.CommitIndex, rn.state.StableIndex) }
+func (rn *RawNode) deliverable() uint64 { return min(rn.commitIndex(), rn.state.StableIndex) }
 
 // compact drops from the core's log what the program has dropped from its Storage, which
 // it tells nobody.
