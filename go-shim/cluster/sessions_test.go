@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"sync"
 	"testing"
@@ -221,7 +222,10 @@ func TestClientsOutliveASecondInit(t *testing.T) {
 // withoutSnapshot is an RSM that starts empty on a directory of another FSM.
 type withoutSnapshot struct{ *rsm.RSM }
 
-func (withoutSnapshot) Restore(raft.Snapshot) error { return nil }
+func (withoutSnapshot) Restore(snapshot raft.Snapshot) error {
+	_, err := io.Copy(io.Discard, snapshot.State)
+	return err
+}
 
 func TestClusterOfAnEarlierReleaseKeepsIndexesAsClientIDs(t *testing.T) {
 	root := unpack(t, "testdata/542ceaf8.tar.gz")

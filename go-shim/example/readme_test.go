@@ -34,10 +34,15 @@ import (
 // echo is a state machine that returns each command.
 type echo struct{}
 
-func (echo) Apply(entry raft.Entry) any  { return string(entry.Command) }
-func (echo) Restore(raft.Snapshot) error { return nil }
+func (echo) Apply(entry raft.Entry) any { return string(entry.Command) }
+
+func (echo) Restore(snapshot raft.Snapshot) error {
+	_, err := io.Copy(io.Discard, snapshot.State)
+	return err
+}
+
 func (echo) Save() (func(io.Writer) error, error) {
-	return func(io.Writer) error { return nil }, nil
+	return func(w io.Writer) error { _, err := io.WriteString(w, "no state"); return err }, nil
 }
 
 func checker(t *testing.T) func(error) {

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -49,13 +50,24 @@ func (d *delivery) Apply(entry raft.Entry) any {
 
 // Restore delivers a snapshot.
 func (d *delivery) Restore(snapshot raft.Snapshot) error {
-	d.send(ApplyMsg{SnapshotValid: true, Snapshot: snapshot.Data, SnapshotTerm: int(snapshot.Term), SnapshotIndex: int(snapshot.Index)})
+	data, err := io.ReadAll(snapshot.State)
+	if err != nil {
+		return err
+	}
+	if len(data) == 0 {
+		data = nil // a lab's service may test for nil
+	}
+	d.sendSnapshot(data, int(snapshot.Term), int(snapshot.Index))
+	return nil
+}
+
+func (d *delivery) sendSnapshot(data []byte, term, index int) {
+	d.send(ApplyMsg{SnapshotValid: true, Snapshot: data, SnapshotTerm: term, SnapshotIndex: index})
 	if d.ignoredAt != "" && !d.killed.isSet() {
 		ignoredSnapshotWarning.Do(func() {
 			fmt.Fprintf(os.Stderr, "    %s: the service ignored a snapshot, so its state lacks what the snapshot holds\n", d.ignoredAt)
 		})
 	}
-	return nil
 }
 
 var ignoredSnapshotWarning sync.Once

@@ -57,10 +57,13 @@ func (n *numbers) count(number uint64) int {
 	return n.applied[number]
 }
 
-func (*numbers) Restore(raft.Snapshot) error { return nil }
+func (*numbers) Restore(snapshot raft.Snapshot) error {
+	_, err := io.Copy(io.Discard, snapshot.State)
+	return err
+}
 
 func (*numbers) Save() (func(io.Writer) error, error) {
-	return func(io.Writer) error { return nil }, nil
+	return func(w io.Writer) error { _, err := io.WriteString(w, "no state"); return err }, nil
 }
 
 func numbered(number, size int) []byte {

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"strings"
 	"sync"
@@ -40,10 +41,14 @@ func (j *journal) Apply(entry raft.Entry) any {
 }
 
 func (j *journal) Restore(snapshot raft.Snapshot) error {
+	data, err := io.ReadAll(snapshot.State)
+	if err != nil {
+		return err
+	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.restored++
-	j.commands = strings.Split(string(snapshot.Data), " ")
+	j.commands = strings.Split(string(data), " ")
 	return nil
 }
 

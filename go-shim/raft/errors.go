@@ -106,12 +106,15 @@ func (e *NotLeaderError) Is(target error) bool { return target == ErrNotLeader }
 // withoutRejection returns an error of the FSM or the storage for wrapping. Waiting calls get it too, so it
 // must not match the errors which say that their command was not committed.
 func withoutRejection(err error) error {
-	for _, rejection := range [...]error{ErrNotLeader, ErrOverloaded, ErrTooLarge, ErrSuperseded} {
-		if errors.Is(err, rejection) {
-			return errors.New(err.Error())
-		}
+	if isRejection(err) {
+		return errors.New(err.Error())
 	}
 	return err
+}
+
+// isRejection reports whether an error proves that its command will never be committed.
+func isRejection(err error) bool {
+	return errors.Is(err, ErrNotLeader) || errors.Is(err, ErrOverloaded) || errors.Is(err, ErrTooLarge) || errors.Is(err, ErrSuperseded)
 }
 
 // makeError translates the failure of core.Make.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log"
 	"time"
 
@@ -22,8 +23,9 @@ func (r *register) Apply(entry raft.Entry) any {
 }
 
 func (r *register) Restore(snapshot raft.Snapshot) error {
-	r.value = string(snapshot.Data)
-	return nil
+	data, err := io.ReadAll(snapshot.State)
+	r.value = string(data)
+	return err
 }
 
 // Three servers in one process keep a register. A service with one process for each server would use package cluster.

@@ -5,6 +5,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"io"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -251,7 +252,8 @@ func (h *host) Apply(entry Entry) any {
 
 func (h *host) Restore(snapshot Snapshot) error {
 	if h.restore == nil {
-		return nil
+		_, err := io.Copy(io.Discard, snapshot.State)
+		return err
 	}
 	return h.restore(snapshot)
 }

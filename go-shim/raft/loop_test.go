@@ -5,6 +5,7 @@ package raft
 import (
 	"bytes"
 	"errors"
+	"io"
 	"strings"
 	"sync"
 	"testing"
@@ -45,8 +46,9 @@ func TestNothingOfABatchEscapes(t *testing.T) {
 			return nil
 		}
 		h.restore = func(snapshot Snapshot) error {
-			kept = append(kept, snapshot.Data)
-			return nil
+			data, err := io.ReadAll(snapshot.State)
+			kept = append(kept, data)
+			return err
 		}
 		n.with(func() {
 			machine.early = []core.Message{{To: 2, Data: []byte("early")}}

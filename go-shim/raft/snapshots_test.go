@@ -43,7 +43,7 @@ func (s *saver) Restore(snapshot raft.Snapshot) error {
 		return err
 	}
 	_, text, _ = bytes.Cut(text, []byte(":"))
-	return s.journal.Restore(raft.Snapshot{Data: text})
+	return s.journal.Restore(raft.Snapshot{State: bytes.NewReader(text)})
 }
 
 // filed calls f with three servers that keep snapshots in folders, one for each few entries.

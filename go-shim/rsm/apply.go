@@ -3,6 +3,7 @@ package rsm
 import (
 	"encoding/binary"
 	"fmt"
+	"io"
 
 	"pontoon.dev/go-shim/raft"
 )
@@ -88,10 +89,10 @@ func (r *RSM) snapshot() []byte {
 func (r *RSM) Restore(snapshot raft.Snapshot) error {
 	var table *sessions
 	var err error
-	if snapshot.State != nil {
-		table, err = r.restoreFile(snapshot.State)
+	if snapshot.InMemory {
+		table, err = r.restoreBytes(snapshot.State)
 	} else {
-		table, err = r.restoreBytes(snapshot.Data)
+		table, err = r.restoreFile(snapshot.State)
 	}
 	if err != nil {
 		return err
@@ -104,7 +105,11 @@ func (r *RSM) Restore(snapshot raft.Snapshot) error {
 }
 
 // restoreBytes restores the machine from a snapshot in memory and returns the sessions.
-func (r *RSM) restoreBytes(snapshot []byte) (*sessions, error) {
+func (r *RSM) restoreBytes(state io.Reader) (*sessions, error) {
+	snapshot, err := io.ReadAll(state)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
+	}
 	table, rest, err := readSnapshot(snapshot)
 	if err != nil {
 		return nil, err

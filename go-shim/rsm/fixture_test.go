@@ -31,7 +31,7 @@ func TestFormat1IsReadCompletely(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := newBench(t, Config{})
-	if err := b.Restore(raft.Snapshot{Index: 4, Data: snapshot}); err != nil {
+	if err := b.Restore(inMemory(snapshot)); err != nil {
 		t.Fatal(err)
 	}
 	b.want("a b")

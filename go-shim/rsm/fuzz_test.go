@@ -15,6 +15,11 @@ func (echoMachine) Apply(command []byte) []byte { return command }
 func (echoMachine) Snapshot() []byte            { return nil }
 func (echoMachine) Restore([]byte) error        { return nil }
 
+// inMemory returns a snapshot as a node without a SnapshotDir delivers it.
+func inMemory(data []byte) raft.Snapshot {
+	return raft.Snapshot{State: bytes.NewReader(data), InMemory: true}
+}
+
 // FuzzSessions restores a snapshot in both forms and applies an entry. The sessions must then fit a new snapshot.
 func FuzzSessions(f *testing.F) {
 	table := newSessions()
@@ -24,7 +29,7 @@ func FuzzSessions(f *testing.F) {
 	f.Add(data, entry)
 	f.Add(append(binary.LittleEndian.AppendUint64(nil, uint64(len(data))), data...), entry)
 	f.Fuzz(func(t *testing.T, input, entry []byte) {
-		for _, snapshot := range []raft.Snapshot{{State: bytes.NewReader(input)}, {Data: input}} {
+		for _, snapshot := range []raft.Snapshot{{State: bytes.NewReader(input)}, inMemory(input)} {
 			r := &RSM{machine: echoMachine{}, sessions: newSessions()}
 			r.Restore(snapshot) // a rejected snapshot leaves the empty table
 			r.apply(raft.Entry{Index: 1 << 40, Command: entry})

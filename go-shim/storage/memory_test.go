@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -37,8 +38,9 @@ func (w *words) Apply(entry raft.Entry) any {
 }
 
 func (w *words) Restore(snapshot raft.Snapshot) error {
-	w.said = string(snapshot.Data)
-	return nil
+	data, err := io.ReadAll(snapshot.State)
+	w.said = string(data)
+	return err
 }
 
 // serve runs the only server of a cluster until all of its log is applied, and then

@@ -4,7 +4,8 @@
 // The sender first gets a session number with a hello. It then has one numbered batch of commands in
 // flight on each of a few lanes, and repeats it until it gets the receipt. The leader appends a batch
 // once and keeps the latest receipt of each lane (Sessions). The sender matches the receipt with the
-// entries that it applies (Tracker). Batches on different lanes are appended in any order.
+// entries that it applies (Tracker). Batches on different lanes are appended in any order, so the
+// commands that must keep theirs have only one batch in flight (see Tracker.Add).
 package forward
 
 import (

@@ -36,9 +36,11 @@ type Call struct {
 	Index, Term uint64 // set if Wait succeeds
 
 	command []byte
+	next    *Call  // of the same run
+	runTerm uint64 // in which the run's earlier calls were appended; 0 if there are none
 	size    uint64
 	hash    uint64
-	list    *list.List // that has element; nil while the call is in a batch
+	list    *list.List // that has element; nil while the call is in a batch, or waits behind its run
 	element *list.Element
 	done    chan struct{}
 	settled bool
@@ -55,6 +57,7 @@ type Batch struct {
 	lane    int
 	bytes   int
 	calls   []*Call
+	rest    *Call           // the first call of the last run that did not fit, or nil
 	matched map[uint64]bool // by the commands' hashes: whether such an entry was applied in term
 	early   map[uint64]any  // the results of those entries, by index
 	applied uint64          // the last index that was applied while the batch was in flight
@@ -99,15 +102,27 @@ func (t *Tracker) Bytes() uint64 {
 	return t.bytes
 }
 
-// Add queues a command, which must not change until Wait returns.
-func (t *Tracker) Add(command []byte) *Call {
-	c := &Call{command: command, size: uint64(len(command)) + callOverhead, done: make(chan struct{})}
+// Add queues the first commands as a run, until the waiting calls have bytesMax bytes. The commands must not change
+// until Wait returns. The caller waits for the calls in their order, with one context.
+//
+// The committed commands of a run are its first ones, in order. The queue holds only the first call of each run.
+// If a batch ends inside a run, the rest is queued when the receipt has placed that batch, and only for the same term.
+func (t *Tracker) Add(commands [][]byte, bytesMax uint64) []*Call {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	c.list, c.element = &t.queue, t.queue.PushBack(c)
-	t.bytes += c.size
-	t.count.Add(1)
-	return c
+	calls := make([]*Call, 0, len(commands))
+	for i := 0; i < len(commands) && t.bytes < bytesMax; i++ {
+		c := &Call{command: commands[i], size: uint64(len(commands[i])) + callOverhead, done: make(chan struct{})}
+		if i == 0 {
+			c.list, c.element = &t.queue, t.queue.PushBack(c)
+		} else {
+			calls[i-1].next = c
+		}
+		t.bytes += c.size
+		calls = append(calls, c)
+	}
+	t.count.Add(int64(len(calls)))
+	return calls
 }
 
 // Wait returns the call's result, or the error of ctx.
@@ -133,6 +148,13 @@ func (t *Tracker) settle(c *Call, value any, err error) {
 	t.bytes -= c.size
 	t.count.Add(-1)
 	close(c.done)
+}
+
+// failRun fails a call that was not sent, and the rest of its run.
+func (t *Tracker) failRun(c *Call, err error) {
+	for ; c != nil; c = c.next {
+		t.settle(c, nil, err)
+	}
 }
 
 func front(l *list.List) *Call {
@@ -186,15 +208,19 @@ func (t *Tracker) Take(header Message) (*Batch, []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	b := &Batch{term: header.Term, lane: slices.Index(t.batches[:], nil), matched: map[uint64]bool{}, early: map[uint64]any{}}
-	for c := front(&t.queue); c != nil && len(b.calls) < batchCommands; c = front(&t.queue) {
-		if b.bytes+len(c.command) > t.batchLimit() && len(b.calls) > 0 {
-			break
+	for c := front(&t.queue); c != nil && t.fits(c, b) && b.rest == nil; c = front(&t.queue) {
+		if c.runTerm != 0 && c.runTerm != b.term {
+			t.failRun(c, ErrSuperseded) // its earlier calls may be lost with their leader
+			continue
 		}
-		b.bytes += len(c.command)
 		t.queue.Remove(c.element)
-		c.list, c.hash = nil, maphash.Bytes(seed, c.command)
-		b.calls, b.matched[c.hash] = append(b.calls, c), false
-		header.Commands = append(header.Commands, c.command)
+		for c.list = nil; c != nil && !c.settled && t.fits(c, b); c = c.next {
+			b.bytes += len(c.command)
+			c.hash = maphash.Bytes(seed, c.command)
+			b.calls, b.matched[c.hash] = append(b.calls, c), false
+			header.Commands = append(header.Commands, c.command)
+		}
+		b.rest = c
 	}
 	if len(b.calls) == 0 {
 		return nil, nil
@@ -204,6 +230,11 @@ func (t *Tracker) Take(header Message) (*Batch, []byte) {
 	t.taken++
 	t.batches[b.lane], header.Sequence = b, t.taken*Lanes+uint64(b.lane)
 	return b, header.Encode()
+}
+
+// fits reports whether a batch has room for a call.
+func (t *Tracker) fits(c *Call, b *Batch) bool {
+	return len(b.calls) == 0 || (len(b.calls) < batchCommands && b.bytes+len(c.command) <= t.batchLimit())
 }
 
 // IsObsolete reports whether the batch can no longer be appended, or no call waits for it.
@@ -219,7 +250,7 @@ func (t *Tracker) IsObsolete(b *Batch) bool {
 }
 
 // Place ends a batch with its receipt. The first commands have these indexes, and the others fail
-// with rejection.
+// with rejection. Place may queue the rest of a run.
 func (t *Tracker) Place(b *Batch, indexes []uint64, rejection error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -242,6 +273,12 @@ func (t *Tracker) Place(b *Batch, indexes []uint64, rejection error) {
 			previous = t.insertPlaced(c, previous)
 			c.list, c.element = &t.placed, previous
 		}
+	}
+	if len(indexes) < len(b.calls) {
+		t.failRun(b.rest, rejection)
+	} else if c := b.rest; c != nil && !c.settled {
+		c.runTerm = b.term
+		c.list, c.element = &t.queue, t.queue.PushBack(c)
 	}
 }
 
@@ -269,6 +306,7 @@ func (t *Tracker) Abandon(b *Batch, unknown error) {
 			t.settle(c, nil, unknown)
 		}
 	}
+	t.failRun(b.rest, b.calls[len(b.calls)-1].err)
 }
 
 // Applied takes each applied entry and its result, in order. isCommand is false for the core's own entries.
@@ -352,15 +390,19 @@ func (t *Tracker) placedIn(first, last uint64) (calls []*Call) {
 }
 
 // FailQueued fails the calls that were not sent.
-func (t *Tracker) FailQueued(err error) { t.fail(&t.queue, err) }
-
-// FailPlaced fails the calls that wait for their entries.
-func (t *Tracker) FailPlaced(err error) { t.fail(&t.placed, err) }
-
-func (t *Tracker) fail(l *list.List, err error) {
+func (t *Tracker) FailQueued(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for c := front(l); c != nil; c = front(l) {
+	for c := front(&t.queue); c != nil; c = front(&t.queue) {
+		t.failRun(c, err)
+	}
+}
+
+// FailPlaced fails the calls that wait for their entries.
+func (t *Tracker) FailPlaced(err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for c := front(&t.placed); c != nil; c = front(&t.placed) {
 		t.settle(c, nil, err)
 	}
 }

@@ -6,10 +6,12 @@ import (
 	"testing"
 )
 
+func add(tracker *Tracker, command []byte) *Call { return tracker.Add([][]byte{command}, 1<<30)[0] }
+
 func TestEarlyResultsAreBounded(t *testing.T) {
 	var tracker Tracker
 	command := []byte("increment")
-	kept, dropped := tracker.Add(command), tracker.Add(command)
+	kept, dropped := add(&tracker, command), add(&tracker, command)
 	batch, _ := tracker.Take(Message{Term: 1})
 	const last = 2 * (earlyMax + 10)
 	for index := uint64(1); index < last; index += 2 {
@@ -41,7 +43,7 @@ func TestOnlyProofMakesACommandSuperseded(t *testing.T) {
 		"other commands":   {func(t *Tracker) { t.Applied(8, 2, true, []byte("y"), nil); laterTerm(t) }, ErrSuperseded},
 	} {
 		var tracker Tracker
-		call := tracker.Add([]byte("x"))
+		call := add(&tracker, []byte("x"))
 		batch, _ := tracker.Take(Message{Term: 2})
 		test.events(&tracker)
 		tracker.Abandon(batch, unknown)
@@ -59,7 +61,7 @@ func TestReceiptsMayArriveInAnyOrder(t *testing.T) {
 		if _, isFull := tracker.InFlight(); isFull {
 			t.Fatalf("only %d lanes", len(batches))
 		}
-		calls = append(calls, tracker.Add([]byte("x")))
+		calls = append(calls, add(&tracker, []byte("x")))
 		batch, _ := tracker.Take(Message{Term: 1})
 		batches = append(batches, batch)
 	}

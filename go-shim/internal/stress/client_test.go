@@ -185,8 +185,6 @@ func (c *client) proposeAll(ctx context.Context, node *raft.Node) (err error) {
 			overwrite(commands[i])
 		}
 	}
-	if !c.config.ForwardProposals {
-		c.history.noteBatch(ids)
-	}
+	c.history.noteBatch(ids)
 	return err
 }

@@ -31,7 +31,7 @@ type history struct {
 	rejected     map[uint64]error
 	acknowledged map[uint64]raft.Result
 	started      map[uint64]raft.Result
-	batches      [][]uint64 // the commands of each ProposeAll that must keep their order
+	batches      [][]uint64 // the commands of each ProposeAll, which must keep their order
 }
 
 func newHistory(t *testing.T) *history {

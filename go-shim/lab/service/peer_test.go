@@ -7,6 +7,7 @@ package service
 import (
 	"encoding/binary"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"testing"
@@ -128,10 +129,14 @@ func (j *journal) Apply(entry raft.Entry) any {
 }
 
 func (j *journal) Restore(snapshot raft.Snapshot) error {
-	if !strings.HasPrefix(string(snapshot.Data), "journal") {
-		return fmt.Errorf("%q is none of the journal's", snapshot.Data)
+	data, err := io.ReadAll(snapshot.State)
+	if err != nil {
+		return err
 	}
-	j.commands = strings.Fields(string(snapshot.Data))[1:]
+	if !strings.HasPrefix(string(data), "journal") {
+		return fmt.Errorf("%q is none of the journal's", data)
+	}
+	j.commands = strings.Fields(string(data))[1:]
 	return nil
 }
 

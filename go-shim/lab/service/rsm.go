@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"pontoon.dev/go-shim/lab"
 	"pontoon.dev/go-shim/raft"
@@ -80,7 +81,14 @@ func (r *RSM) Restore(snapshot raft.Snapshot) error {
 	if snapshot.Index == 0 {
 		return errors.New("its index is 0")
 	}
+	data, err := io.ReadAll(snapshot.State)
+	if err != nil {
+		return err
+	}
 	r.snapshot = int(snapshot.Index)
-	r.machine.Restore(append([]byte(nil), snapshot.Data...))
+	if len(data) == 0 {
+		data = nil // a lab's service may test for nil
+	}
+	r.machine.Restore(data)
 	return nil
 }

@@ -14,6 +14,7 @@ package shardgrp
 import (
 	"context"
 	"errors"
+	"io"
 	"time"
 
 	"pontoon.dev/go-shim/lab/service"
@@ -85,7 +86,11 @@ func (s *Server) Apply(entry raft.Entry) any {
 
 // Restore replaces the server's shards with the contents of a snapshot. It implements raft.FSM.
 func (s *Server) Restore(snapshot raft.Snapshot) error {
-	store, err := restore(snapshot.Data)
+	data, err := io.ReadAll(snapshot.State)
+	if err != nil {
+		return err
+	}
+	store, err := restore(data)
 	if err == nil {
 		s.store, s.covered = store, snapshot.Index
 	}

@@ -219,9 +219,10 @@ func (f fsm) Save() (func(io.Writer) error, error) {
 	}, nil
 }
 
-func (f fsm) Restore(raft.Snapshot) error {
+func (f fsm) Restore(snapshot raft.Snapshot) error {
 	f.delay("Restore", time.Now())
-	return nil
+	_, err := io.Copy(io.Discard, snapshot.State)
+	return err
 }
 
 type durableFSM struct{ fsm }

@@ -46,9 +46,6 @@ func (c *counts) Restore(snapshot raft.Snapshot) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.of = map[string]int{}
-	if snapshot.State == nil {
-		snapshot.State = bytes.NewReader(snapshot.Data)
-	}
 	return gob.NewDecoder(snapshot.State).Decode(&c.of)
 }
 
@@ -157,8 +154,10 @@ type machine struct{ *counts }
 func (m machine) Apply(command []byte) []byte {
 	return fmt.Append(nil, m.counts.Apply(raft.Entry{Command: command}))
 }
-func (m machine) Snapshot() []byte          { return m.encode() }
-func (m machine) Restore(data []byte) error { return m.counts.Restore(raft.Snapshot{Data: data}) }
+func (m machine) Snapshot() []byte { return m.encode() }
+func (m machine) Restore(data []byte) error {
+	return m.counts.Restore(raft.Snapshot{State: bytes.NewReader(data)})
+}
 
 func TestCheckAcceptsAnRSM(t *testing.T) {
 	type service struct {

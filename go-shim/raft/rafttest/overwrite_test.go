@@ -3,9 +3,7 @@
 package rafttest
 
 import (
-	"bytes"
 	"encoding/gob"
-	"io"
 	"regexp"
 	"testing"
 	"time"
@@ -15,11 +13,7 @@ import (
 
 // merge is a faulty Restore, which keeps the keys that the snapshot does not have.
 func (c *counts) merge(snapshot raft.Snapshot) error {
-	var data io.Reader = bytes.NewReader(snapshot.Data)
-	if snapshot.State != nil {
-		data = snapshot.State
-	}
-	return gob.NewDecoder(data).Decode(&c.of)
+	return gob.NewDecoder(snapshot.State).Decode(&c.of)
 }
 
 // The first fault comes after five seconds, so these runs have none.

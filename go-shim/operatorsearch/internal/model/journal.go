@@ -28,13 +28,12 @@ func (j *journal) Apply(entry raft.Entry) any {
 	return string(entry.Command)
 }
 
-func (j *journal) Restore(snapshot raft.Snapshot) (err error) {
-	if snapshot.State != nil {
-		if snapshot.Data, err = io.ReadAll(snapshot.State); err != nil {
-			return err
-		}
+func (j *journal) Restore(snapshot raft.Snapshot) error {
+	data, err := io.ReadAll(snapshot.State)
+	if err != nil {
+		return err
 	}
-	j.update(snapshot.Index, decodeState(snapshot.Data))
+	j.update(snapshot.Index, decodeState(data))
 	return nil
 }
 
