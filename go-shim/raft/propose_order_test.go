@@ -94,10 +94,12 @@ func TestForwardedProposeAllKeepsItsOrderAcrossLeaders(t *testing.T) {
 			c.Network.Filter(func(from, _ uint64, _ []byte) bool { return from != leader })
 			send(func(reply []byte, err error) {
 				c.Network.Isolate(leader, true)
+				c.Network.Filter(func(from, _ uint64, _ []byte) bool { return from != follower }) // so that another server leads
 				go func() {
 					for state := c.Nodes[follower].State(); !state.HasLeader || state.Leader == leader; state = c.Nodes[follower].State() {
 						time.Sleep(time.Millisecond)
 					}
+					c.Network.Filter(nil)
 					done(reply, err)
 				}()
 			})

@@ -1,6 +1,7 @@
 package rsm
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -23,6 +24,7 @@ type outcome struct {
 // Config.MaxStateBytes), Apply takes one before it returns.
 func (r *RSM) Apply(entry raft.Entry) any {
 	o := r.apply(entry)
+	o.answer = bytes.Clone(o.answer) // the machine or the session table still has it
 	r.grown += len(entry.Command) + entryOverhead
 	r.compact(entry.Index)
 	return o
@@ -45,7 +47,7 @@ func (r *RSM) apply(entry raft.Entry) outcome {
 		answer = r.machine.Apply(c.body)
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.sessions.record(c.client, c.serial, answer)
+		r.sessions.record(c.client, c.serial, bytes.Clone(answer))
 		return outcome{answer: answer}
 	}
 	r.mu.Lock()

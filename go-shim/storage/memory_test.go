@@ -183,3 +183,19 @@ func TestMemoryFails(t *testing.T) {
 		t.Errorf("%+v, %v", stored, err)
 	}
 }
+
+func TestLoadedSnapshotIsACopy(t *testing.T) {
+	var memory storage.Memory
+	snapshot := raft.StoredSnapshot{Index: 1, Term: 1, Data: []byte("state"), Members: []byte("members")}
+	if err := memory.Save(&raft.Change{Term: 1, Snapshot: snapshot}); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		stored, err := memory.Load()
+		if err != nil || !reflect.DeepEqual(stored.Snapshot, snapshot) {
+			t.Fatalf("%+v, %v", stored.Snapshot, err)
+		}
+		clear(stored.Snapshot.Data)
+		clear(stored.Snapshot.Members)
+	}
+}

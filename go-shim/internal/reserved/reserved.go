@@ -21,8 +21,14 @@ func IsMarked(fsm any) bool {
 	return fields.NumField() > 0 && fields.Field(0).Type == reflect.TypeFor[Mark]()
 }
 
-// Allow returns the context for a command that a marked FSM understands.
-func Allow(ctx context.Context) context.Context { return context.WithValue(ctx, Mark{}, true) }
+// Allow returns the context for a command that a marked FSM understands. knowsIdentity is false if the proposer
+// believes that the node has no identity.
+func Allow(ctx context.Context, knowsIdentity bool) context.Context {
+	return context.WithValue(ctx, Mark{}, knowsIdentity)
+}
 
-// IsAllowed reports whether a context comes from Allow.
-func IsAllowed(ctx context.Context) bool { return ctx.Value(Mark{}) != nil }
+// Lookup reports whether a context comes from Allow, and returns the argument of that call.
+func Lookup(ctx context.Context) (knowsIdentity, isAllowed bool) {
+	knowsIdentity, isAllowed = ctx.Value(Mark{}).(bool)
+	return knowsIdentity, isAllowed
+}
