@@ -166,7 +166,7 @@ impl Server {
     pub fn work(&mut self) -> &mut Self {
         loop {
             let sent = work(&mut self.raft, &mut self.disk, self.now_ms);
-            self.records(sent);
+            self.sends(sent);
             if !self.raft.has_apply() {
                 return self;
             }
@@ -177,22 +177,7 @@ impl Server {
     /// Does one batch: persist, then send.
     pub fn finish(&mut self, work: Work) {
         let sent = Batch::new(work).finish(&mut self.raft, &mut self.disk, self.now_ms);
-        self.records(sent);
-    }
-
-    fn records(&mut self, sent: Vec<Outgoing>) {
-        self.sends(sent.into_iter().map(|outgoing| outgoing).collect());
-    }
-
-    pub fn sends(&mut self, out: Vec<Outgoing>) {
-        for Outgoing { envelope, .. } in &out {
-            self.latest.insert(envelope.to, envelope.message.clone());
-        }
-        self.sent.extend(out);
-    }
-
-    pub fn apply(&mut self) {
-        self.applied.extend(apply(&mut self.raft, self.now_ms, self.accepts));
+        self.sends(sent);
     }
 
     /// Takes a batch without doing it.
