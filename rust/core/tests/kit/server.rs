@@ -180,6 +180,17 @@ impl Server {
         self.sends(sent);
     }
 
+    pub fn sends(&mut self, out: Vec<Outgoing>) {
+        for Outgoing { envelope, .. } in &out {
+            self.latest.insert(envelope.to, envelope.message.clone());
+        }
+        self.sent.extend(out);
+    }
+
+    pub fn apply(&mut self) {
+        self.applied.extend(apply(&mut self.raft, self.now_ms, self.accepts));
+    }
+
     /// Takes a batch without doing it.
     pub fn takes(&mut self) -> Work {
         self.raft.take_work(self.now_ms).expect("there is work")
