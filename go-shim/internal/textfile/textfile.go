@@ -40,7 +40,11 @@ func Read(path string) (text string, raw []byte, err error) {
 	if strings.Contains(text, "\x00") {
 		return "", raw, fmt.Errorf("%s has NUL bytes, so it is binary, or UTF-16 without a byte order mark: save it as UTF-8 text", path)
 	}
-	return text, raw, nil
+	if strings.Contains(text, "\ufffe") { // a byte order mark that was read in the wrong order
+		return "", raw, fmt.Errorf("%s has UTF-16 in both byte orders: save each part as UTF-8 before you concatenate them", path)
+	}
+	// Concatenated files have a byte order mark each, and some editors add a second one.
+	return strings.ReplaceAll(text, "\ufeff", ""), raw, nil
 }
 
 // ReadPEM returns a PEM file in the form that package pem decodes: with line feeds, and without
@@ -55,8 +59,6 @@ func ReadPEM(path string) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	}
-	// Concatenated files have a byte order mark each, and package pem would skip a block that follows one.
-	text = strings.ReplaceAll(text, "\ufeff", "")
 	var clean []byte
 	for _, line := range strings.FieldsFunc(text, func(r rune) bool { return r == '\r' || r == '\n' }) {
 		// Without a final line break, concatenation joins the last line and the next file's first.

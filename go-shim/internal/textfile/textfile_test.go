@@ -28,11 +28,12 @@ func wide(order binary.AppendByteOrder, text string) string {
 
 func TestEncodingsGiveTheSameText(t *testing.T) {
 	for content, want := range map[string]string{
-		"\ufeffsécret\r\n": "sécret\r\n",
-		"secret\x1a":       "secret",
-		"\x00\x00\x00":     "",
-		"\xff\x01\x80 raw": "\xff\x01\x80 raw",
-		"":                 "",
+		"\ufeffsécret\r\n":   "sécret\r\n",
+		"\ufeff\ufeffsecret": "secret",
+		"secret\x1a":         "secret",
+		"\x00\x00\x00":       "",
+		"\xff\x01\x80 raw":   "\xff\x01\x80 raw",
+		"":                   "",
 		wide(binary.LittleEndian, "\ufeff鍵🔑"): "鍵🔑",
 		wide(binary.BigEndian, "\ufeff鍵🔑"):    "鍵🔑",
 	} {
@@ -72,13 +73,14 @@ func TestSavedFormsOfPEMKeepEveryBlock(t *testing.T) {
 func TestUnusablePEMIsExplained(t *testing.T) {
 	one := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: make([]byte, 100)}))
 	for content, want := range map[string]string{
-		wide(binary.LittleEndian, one):                "UTF-16 without a byte order mark",
-		wide(binary.LittleEndian, "\ufeff"+one) + one: "partly UTF-16",
-		one + wide(binary.BigEndian, "\ufeff"+one):    "partly UTF-16",
-		"\x30\x82\x01\x00\x7f":                        "DER",
-		"":                                            "no complete PEM block",
-		"-----BEGIN CERTIFICATE-----\nAAAA\n":         "no complete PEM block",
-		"\x30\x82\x01\x7f":                            "DER",
+		wide(binary.LittleEndian, one):                                                 "UTF-16 without a byte order mark",
+		wide(binary.LittleEndian, "\ufeff"+one) + one:                                  "partly UTF-16",
+		one + wide(binary.BigEndian, "\ufeff"+one):                                     "partly UTF-16",
+		wide(binary.LittleEndian, "\ufeff"+one) + wide(binary.BigEndian, "\ufeff"+one): "both byte orders",
+		"\x30\x82\x01\x00\x7f":                                                         "DER",
+		"":                                                                             "no complete PEM block",
+		"-----BEGIN CERTIFICATE-----\nAAAA\n":                                          "no complete PEM block",
+		"\x30\x82\x01\x7f":                                                             "DER",
 		string(pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY"})): "passphrase",
 	} {
 		path := write(t, content)
