@@ -123,21 +123,6 @@ impl Memberships {
             format!("{leader} begins a membership change before it has committed anything in term {term}")
         })
     }
-
-    /// A leader with an identity commits `commit`. Its host must have answered every change before it (rule 95).
-    pub(super) fn check_commit(&self, server: usize, commit: Index, log: &Shadow, settled: Index) -> Checked {
-        let is_in_log = |known: &&Written| log.get(known.index) == Some(known.link);
-        let mut changes = self.written.iter().filter(is_in_log);
-        PROPERTY.require(
-            changes.all(|known| known.index <= settled || known.index >= commit),
-            || {
-                format!(
-                    "{} commits index {commit} before it has applied an earlier change",
-                    name(server)
-                )
-            },
-        )
-    }
 }
 
 /// A server says that `is` the membership, having applied the log up to `index`.
