@@ -27,6 +27,42 @@ func nodeRedisSettings(t *testing.T) string {
 	return fmt.Sprintf("{%q: %s}", row[1], row[2])
 }
 
+// balancer is a load balancer that sends new connections to the leader, and leaves the others open.
+type balancer struct {
+	c                    *cluster
+	host, port, password string
+	leader               atomic.Pointer[process]
+}
+
+func newBalancer(c *cluster, password string) *balancer {
+	b := &balancer{c: c, password: password}
+	b.findLeader()
+	listener, err := net.Listen("tcp", free(c.T))
+	c.must(err)
+	c.Cleanup(func() { listener.Close() })
+	go func() {
+		forwarder := &proxy{links: map[*link]bool{}}
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+			go forwarder.forward(conn, b.leader.Load().clients)
+		}
+	}()
+	b.host, b.port, _ = net.SplitHostPort(listener.Addr().String())
+	return b
+}
+
+func (b *balancer) findLeader() {
+	b.c.until("a leader", func() bool {
+		return slices.ContainsFunc(b.c.all, func(p *process) bool {
+			info, _ := ask(p.clients, access{password: b.password}, "INFO")
+			isLeader := strings.Contains(info, "role:leader")
+			if isLeader {
+				b.leader.Store(p)
+			}
+			return isLeader
+		})
+	})
+}
+
 // TestRealClients runs client libraries with their default settings, and node-redis also with the guide's. Each sends a
 // pipeline and a transaction, prints "ready", and waits for a line. The leader is then killed, and the client repeats
 // its work until it succeeds. Clients begin at a load balancer that follows the leader; in cluster mode
@@ -55,36 +91,13 @@ func TestRealClients(t *testing.T) {
 					c.start(p, "-password-file", c.path("password", 0))
 				}
 			}
-			var leader atomic.Pointer[process]
-			findLeader := func() {
-				c.until("a leader", func() bool {
-					return slices.ContainsFunc(c.all, func(p *process) bool {
-						info, _ := ask(p.clients, access{password: password}, "INFO")
-						if strings.Contains(info, "role:leader") {
-							leader.Store(p)
-						}
-						return leader.Load() == p && !p.hasExited()
-					})
-				})
-			}
-			findLeader()
-			balancer, err := net.Listen("tcp", free(t))
-			c.must(err)
-			defer balancer.Close()
-			go func() {
-				forwarder := &proxy{links: map[*link]bool{}}
-				for conn, err := balancer.Accept(); err == nil; conn, err = balancer.Accept() {
-					go forwarder.forward(conn, leader.Load().clients)
-				}
-			}()
-			host, port, _ := net.SplitHostPort(balancer.Addr().String())
-
+			b := newBalancer(c, password)
 			ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 			defer cancel()
 			var steps [2][]func()
 			for _, program := range programs {
 				for _, mode := range []string{"plain", "cluster"} {
-					client, log := exec.CommandContext(ctx, program[0], slices.Concat(program[1:], []string{mode, host, port, password})...), &strings.Builder{}
+					client, log := exec.CommandContext(ctx, program[0], slices.Concat(program[1:], []string{mode, b.host, b.port, password})...), &strings.Builder{}
 					client.Stderr = log
 					in, _ := client.StdinPipe()
 					out, _ := client.StdoutPipe()
@@ -98,8 +111,8 @@ func TestRealClients(t *testing.T) {
 					})
 				}
 			}
-			failover := []func(){func() { leader.Load().kill() }}
-			for _, step := range slices.Concat(failover, steps[0], []func(){findLeader}, steps[1]) {
+			failover := []func(){func() { b.leader.Load().kill() }}
+			for _, step := range slices.Concat(failover, steps[0], []func(){b.findLeader}, steps[1]) {
 				step()
 			}
 		})

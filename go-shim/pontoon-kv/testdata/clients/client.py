@@ -2,7 +2,6 @@
 import sys
 import time
 
-import lock
 import redis
 
 mode, host, port, password = sys.argv[1:]
@@ -17,13 +16,11 @@ def work(key: str) -> None:
 
 
 def check_lock(name: str) -> None:
-    first = lock.acquire(client, name, 600_000)
-    assert first and lock.acquire(client, name, 600_000) is None
-    lock.release(client, name, first)
-    second = lock.acquire(client, name, 600_000)
-    lock.release(client, name, first)
-    assert second and client.get(name) == second, "a former holder has released the lock"
-    lock.release(client, name, second)
+    with client.lock(name, timeout=600) as held:
+        assert not client.lock(name).acquire(blocking=False)
+        held.extend(600)
+        assert client.ttl(name) > 600
+    assert not client.exists(name), "the lock is not released"
 
 
 check_lock("python-lock-" + mode)
