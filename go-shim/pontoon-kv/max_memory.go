@@ -55,10 +55,12 @@ func mayAddData(args [][]byte) bool {
 }
 
 // isRepeated reports whether a command is a ONCE that will not be executed again. Its client must get
-// the remembered reply, because OOM would say that the request had no effect.
+// the remembered reply or NOSESSION, because OOM would say that the request had no effect.
 func (d *database) isRepeated(args [][]byte) bool {
-	if lookup(args[0]).name != "once" {
+	if !isOnce(args) {
 		return false
+	} else if !d.hasSession(args) {
+		return true
 	}
 	d.mu.RLock()
 	defer d.mu.RUnlock()

@@ -57,25 +57,27 @@ func (s *session) fill(bytes int) { s.expect("SET filler "+strings.Repeat("x", b
 
 func TestMemoryLimitRejectsOnlyCommandsThatAddData(t *testing.T) {
 	withMemoryLimit(t, true, func(c simulated, s *session) {
-		s.expect("SET a 1", "+OK", "SET b 2", "+OK", "ONCE me 1 INCR a", ":2")
+		me, you := s.openSession(), s.openSession()
+		s.expect("SET a 1", "+OK", "SET b 2", "+OK", me+" 1 INCR a", ":2")
 		s.fill(testMemoryLimit)
 		last := c.Leader().State().LastIndex
-		s.expect("SET a 3", oom, "APPEND a 3", oom, "GET a", "$1 2", "MSET c 1 d 1", oom, "ONCE me 2 INCR a", oom, "ONCE you 1 SET c 1", oom)
+		s.expect("SET a 3", oom, "APPEND a 3", oom, "GET a", "$1 2", "MSET c 1 d 1", oom, me+" 2 INCR a", oom, you+" 1 SET c 1", oom)
 		if now := c.Leader().State().LastIndex; now != last {
 			c.Errorf("rejected commands have added %d entries to the log", now-last)
 		}
-		s.expect("ONCE me 1 INCR a", ":2", "ONCE you 1 DEL b", ":1", "EXPIRE a 1000", ":1", "CONFIG GET maxmemory", "*2 $9 maxmemory $6 100000")
-		s.expect("SET c 1", oom, "DEL filler", ":1", "SET c 1", "+OK", "ONCE me 2 INCR a", ":3")
+		s.expect(me+" 1 INCR a", ":2", you+" 1 DEL b", ":1", "EXPIRE a 1000", ":1", "CONFIG GET maxmemory", "*2 $9 maxmemory $6 100000")
+		s.expect("SET c 1", oom, "DEL filler", ":1", "SET c 1", "+OK", me+" 2 INCR a", ":3")
 	})
 }
 
 func TestEmptyDatabaseAcceptsWritesAfterManyOnceClients(t *testing.T) {
 	withMemoryLimit(t, true, func(c simulated, s *session) {
-		name := strings.Repeat("c", 4000)
-		for i := range 2 * testMemoryLimit / len(name) {
-			s.expect(fmt.Sprint("ONCE ", name, i, " 1 DEL a"), ":0")
+		const replyBytes = 4000
+		s.fill(replyBytes)
+		for range 2 * testMemoryLimit / replyBytes {
+			s.expect(s.openSession()+" 1 GET filler", "$4000")
 		}
-		s.expect("DBSIZE", ":0", "SET a 1", "+OK")
+		s.expect("DEL filler", ":1", "DBSIZE", ":0", "SET a 1", "+OK")
 	})
 }
 

@@ -53,12 +53,15 @@ func (h *heapAtMark) Write(b []byte) (int, error) {
 
 func TestTransactionHoldsLittleForEachArgument(t *testing.T) {
 	const count, perArgument = 500, 200
-	manyKeys := append([]string{"ONCE", "client", "1", "MGET"}, strings.Fields(strings.Repeat("none ", 700))...)
-	setUp := pack("CLIENT", "SETNAME", strings.Repeat("n", 10_000)) + pack(manyKeys...)
+	setUp := pack("CLIENT", "SETNAME", strings.Repeat("n", 10_000))
 	for _, commands := range []string{
 		"COMMAND", "COMMAND DOCS", "INFO", "CLIENT INFO", "CONFIG GET *", "ONCE client 1 GET k", "SET k 1", "SET k 1\nGET k\nFLUSHALL",
 	} {
 		simulateServers(t, 1, 0, func(c simulated) {
+			s := c.session(c.Leader())
+			once := s.openSession()
+			s.expect(once+" 1 MGET"+strings.Repeat(" none", 700), "*700")
+			commands := strings.Replace(commands, "ONCE client", once, 1)
 			input := setUp + "MULTI\n" + pack("ECHO", heapMark) + strings.Repeat(commands+"\n", count) + "EXEC\n"
 			var held heapAtMark
 			before := liveHeap()

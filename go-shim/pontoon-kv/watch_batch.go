@@ -14,6 +14,7 @@ type batch struct {
 
 	written      map[string]bool // the keys that the commands may write
 	writesAnyKey bool
+	opensSession bool // which may make the state machine forget another
 }
 
 // newBatch returns a batch for the entry at index. With index 0, it takes only plain writes.
@@ -36,6 +37,8 @@ func (b *batch) accepts(write *queuedWrite) bool {
 		return true
 	case write.watch.isOfDraft:
 		return false // an earlier command could write one of its keys, or find that one has expired
+	case b.opensSession && slices.ContainsFunc(write.group, isOnce):
+		return false
 	default:
 		return !slices.ContainsFunc(write.watch.keys, b.mayWrite)
 	}
@@ -59,6 +62,7 @@ func (b *batch) add(write *queuedWrite) {
 func (b *batch) noteWrites(args [][]byte) {
 	switch c := lookup(args[0]); {
 	case c.name == "once": // it declares only the first key of its command
+		b.opensSession = b.opensSession || isOpening(args)
 		b.noteWrites(args[3:])
 	case !c.has(writes):
 	case c.first == 0:

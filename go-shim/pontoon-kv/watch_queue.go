@@ -16,15 +16,15 @@ import (
 // README.md says why the checks of the watched keys hold.
 
 var (
-	errWatchFailed = errors.New("a watched key has changed")
+	errWatchFailed = errors.New("a watched key has changed, or a session has ended")
 	errNotProposed = fmt.Errorf("%w: earlier writes are still waiting", raft.ErrOverloaded)
 	errWithdrawn   = errors.New("a write of the batch has timed out")
 )
 
-// queuedWrite is a transaction with WATCH, or plain commands.
+// queuedWrite is a transaction with WATCH, the effects of scripts, commands with ONCE, or plain commands.
 type queuedWrite struct {
 	group [][][]byte
-	watch *watch        // nil for plain commands
+	watch *watch        // nil for plain commands, which need no check
 	done  chan struct{} // closed with isDone
 
 	// watchQueue.mu guards these.
@@ -49,6 +49,9 @@ func (s *server) executeWatched(group [][][]byte, w *watch) (replies []reply, ok
 	// Read lets a leader without a majority abort the transaction, instead of leaving its outcome unknown.
 	if s.checkLeader() != nil || s.node.Read(ctx) != nil {
 		return nil, false, nil
+	}
+	if err := s.checkSessions(group); err != nil {
+		return nil, false, err
 	}
 	replies, err = s.executeQueued(ctx, group, w)
 	if errors.Is(err, errWatchFailed) || errors.Is(err, raft.ErrNotLeader) {
@@ -154,7 +157,7 @@ func (q *watchQueue) choose(db *database, index uint64) *batch {
 	for _, write := range q.writes {
 		switch {
 		case write.isDone:
-		case write.watch != nil && db.hasFailed(write.watch):
+		case write.watch != nil && (db.hasFailed(write.watch) || db.lacksSession(write.group)):
 			q.finish(write, nil, errWatchFailed)
 		case b.accepts(write):
 			b.add(write)
