@@ -26,11 +26,42 @@ type together struct {
 	mu     sync.Mutex
 	next   *round          // which others may join; nil if there is none
 	latest <-chan struct{} // closed when the latest round is over; nil after that
+	absent absentClients
+}
 
-	// Most clients send the next command soon after an answer, and the next round waits for them.
+// absentClients lets a round wait for the clients of the round before, most of which send their next command soon.
+// Its owner's lock guards it.
+type absentClients struct {
 	away  int           // clients that have their replies, and have not sent more yet
 	back  chan struct{} // closed when there are none, or a round is full; nil after that
 	until time.Time     // when the wait is over in any case
+}
+
+// depart follows a round of this many clients and commands.
+func (a *absentClients) depart(clients, commands int, began time.Time) {
+	if commands >= togetherMany {
+		end := time.Now()
+		*a = absentClients{clients, make(chan struct{}), end.Add(min(end.Sub(began), togetherPause))}
+	}
+}
+
+func (a *absentClients) arrive(isRoundFull bool) {
+	a.away--
+	if a.back != nil && (a.away <= 0 || isRoundFull) {
+		close(a.back)
+		a.back = nil
+	}
+}
+
+// await takes the owner's lock, but does not hold it while it waits.
+func (a *absentClients) await(mu *sync.Mutex) {
+	mu.Lock()
+	back, rest := a.back, time.Until(a.until)
+	mu.Unlock()
+	if back != nil && rest > 0 {
+		wait(back, rest)
+	}
+	runtime.Gosched() // clients whose commands have arrived join
 }
 
 // round is a group of commands of several clients.
@@ -64,11 +95,7 @@ func (t *together) join(group [][][]byte) (r *round, begin int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	isFull := t.next != nil && t.next.bytes+bytes > togetherBytes
-	t.away--
-	if t.back != nil && (t.away <= 0 || isFull) {
-		close(t.back)
-		t.back = nil
-	}
+	t.absent.arrive(isFull)
 	if t.next == nil || isFull {
 		t.next = &round{before: t.latest, done: make(chan struct{})}
 	}
@@ -89,13 +116,7 @@ func (t *together) run(r *round) {
 	if r.before != nil {
 		wait(r.before, togetherPause)
 	}
-	t.mu.Lock()
-	back, rest := t.back, time.Until(t.until)
-	t.mu.Unlock()
-	if back != nil && rest > 0 {
-		wait(back, rest)
-	}
-	runtime.Gosched() // clients whose commands have arrived join
+	t.absent.await(&t.mu)
 	begin := time.Now()
 	t.mu.Lock()
 	if t.next == r {
@@ -109,10 +130,7 @@ func (t *together) run(r *round) {
 	if t.latest == r.done {
 		t.latest = nil
 	}
-	if len(r.group) >= togetherMany {
-		end := time.Now()
-		t.away, t.back, t.until = r.clients, make(chan struct{}), end.Add(min(end.Sub(begin), togetherPause))
-	}
+	t.absent.depart(r.clients, len(r.group), begin)
 	close(r.done)
 }
 
