@@ -181,6 +181,13 @@ func TestScriptBeyondALimitWritesNothing(t *testing.T) {
 	s.expect("GET n", "$1 5", "DBSIZE", ":2")
 }
 
+func TestTransactionCannotKeepEveryValueThatItsScriptsWrite(t *testing.T) {
+	t.Parallel()
+	s := connect(t, alone(t, ""))
+	s.expect("MULTI", "+OK", "EVAL redis.call('set','k',('x'):rep(2^22)) 0", "+QUEUED", "MGET"+strings.Repeat(" k", 8), "+QUEUED")
+	s.expect("EXEC", "-EXECABORT Transaction discarded because of: ERR "+errTransactionReply.Error(), "EXISTS k", ":0")
+}
+
 func TestPlainCommandsContinueWhileAScriptRuns(t *testing.T) {
 	t.Parallel()
 	server := newLoneServer(t, "")

@@ -22,9 +22,6 @@ const (
 	endOfText   = "T_END"
 )
 
-// jsonNumberMax bounds the bytes that one step scans.
-const jsonNumberMax = 1 << 10
-
 var (
 	punctuation = [256]string{'{': objectBegin, '}': objectEnd, '[': arrayBegin, ']': arrayEnd, ':': colon, ',': comma, 0: endOfText}
 	unescaped   = [256]string{'"': `"`, '\\': `\`, '/': "/", 'b': "\b", 'f': "\f", 'n': "\n", 'r': "\r", 't': "\t"}
@@ -124,7 +121,7 @@ func (d *jsonDecoder) scan() token {
 	case strings.HasPrefix(rest, "null"):
 		return take("T_NULL", 4, d.null)
 	}
-	number := jsonNumber.FindString(rest[:min(len(rest), jsonNumberMax)])
+	number := jsonNumber.FindString(rest[:min(len(rest), numeralMax)])
 	if x, ok := parseNumber(number); ok && first != '.' {
 		return take("T_NUMBER", len(number), lua.LNumber(x))
 	} else if first == '-' || first == '+' {

@@ -25,6 +25,7 @@ const (
 	stackMax     = 32 << 10 // values on the stack
 	protectedMax = 20       // calls of pcall and xpcall in progress
 	resultsMax   = 8000     // of unpack and string.byte, as in Redis
+	numeralMax   = 4 << 10  // bytes of a string that converts to a number; the conversion cannot be interrupted
 
 	coroutineCallsMax = 100
 	coroutineStackMax = 1 << 10

@@ -144,6 +144,12 @@ func TestEndlessScriptsRunOutOfTime(t *testing.T) {
 	}
 }
 
+func TestHugeNumeralIsNotConverted(t *testing.T) {
+	if got, err := run(t, NewMachine(), "return {tonumber(('0'):rep(4000) .. 7), not tonumber(('1'):rep(2^24))}", time.Hour); got != "*2\r\n:7\r\n:1\r\n" {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
 func TestShortScriptSurvivesAStall(t *testing.T) {
 	if got, err := run(t, NewMachine(), "local n = 0 for i = 1, 20 do n = n + i end return n", -time.Hour); got != ":210\r\n" {
 		t.Errorf("%q, %v", got, err)

@@ -116,8 +116,6 @@ func trim(code *lua.FunctionProto) {
 
 // Cache holds the scripts that EVALSHA can name. It is safe for concurrent use.
 type Cache struct {
-	compiling sync.Mutex // bounds the memory of concurrent calls of Load
-
 	mu          sync.Mutex
 	programs    *simplelru.LRU[string, *Program]
 	sourceBytes int
@@ -130,7 +128,7 @@ func NewCache() *Cache {
 	return c
 }
 
-// Load compiles a script and adds it, unless the cache has it.
+// Load compiles a script and adds it, unless the cache has it. The compiler can take tens of MiB.
 func (c *Cache) Load(source []byte) (*Program, error) {
 	if len(source) > sourceMax {
 		return nil, errSource
@@ -144,8 +142,6 @@ func (c *Cache) Load(source []byte) (*Program, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.compiling.Lock()
-	defer c.compiling.Unlock()
 	if p.code, err = compile(body, chunkName); err != nil {
 		return nil, problem("Error compiling script (new function): " + err.Error())
 	}
