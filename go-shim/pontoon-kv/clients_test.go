@@ -97,7 +97,8 @@ func TestRealClients(t *testing.T) {
 			var steps [2][]func()
 			for _, program := range programs {
 				for _, mode := range []string{"plain", "cluster"} {
-					client, log := exec.CommandContext(ctx, program[0], slices.Concat(program[1:], []string{mode, b.host, b.port, password})...), &strings.Builder{}
+					args := slices.Concat(program[1:], []string{mode, b.host, b.port, password})
+					client, log := exec.CommandContext(ctx, program[0], args...), &strings.Builder{}
 					client.Stderr = log
 					in, _ := client.StdinPipe()
 					out, _ := client.StdoutPipe()

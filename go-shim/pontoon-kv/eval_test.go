@@ -168,7 +168,8 @@ func TestScriptBeyondALimitWritesNothing(t *testing.T) {
 	const writes = "redis.call('incr', 'old') redis.call('flushall') redis.call('set', 'new', 1) "
 	for _, excess := range []string{
 		"string.rep('x', 2^30)", "local t = {} t[1] = t return t", "local function f() return 1 + f() end pcall(f)",
-		"for i = 1, 4 do redis.pcall('set', i, string.rep('x', 2^23)) end", "local k = string.rep('k', 1e4) redis.call('set', k, 1) redis.call('keys', k)",
+		"for i = 1, 4 do redis.pcall('set', i, string.rep('x', 2^23)) end",
+		"local k = string.rep('k', 1e4) redis.call('set', k, 1) redis.call('keys', k)",
 	} {
 		io.WriteString(s, pack("EVAL", addScript, "1", "n")+pack("EVAL", writes+excess, "0"))
 		if first, second := s.receive()[0], s.receive()[0]; first != "+OK" || !strings.HasPrefix(second, "-ERR the script exceeds the limit of") {

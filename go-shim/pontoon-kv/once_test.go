@@ -35,7 +35,8 @@ func TestOnceTakesOnlyNamesFromSession(t *testing.T) {
 		s := c.session(c.Leader())
 		once := s.openSession()
 		s.expect(once+" "+string(openingNumber)+" INCR n", "-ERR value is not an integer", once+" 0 INCR n", ":1", once+" 0 INCR n", ":1")
-		s.expect("INCR n", ":2", "ONCE mine 1 INCR n", noSession, once+"x 1 INCR n", noSession, "SESSION", "$", once+" 1 INCR n", ":3", "DBSIZE", ":1")
+		s.expect("INCR n", ":2", "ONCE mine 1 INCR n", noSession, once+"x 1 INCR n", noSession, "SESSION", "$", once+" 1 INCR n", ":3")
+		s.expect("DBSIZE", ":1")
 		s.expect("MULTI", "+OK", "INCR n", "+QUEUED", "ONCE mine 1 INCR n", "+QUEUED", "EXEC", noSession)
 		s.expect("WATCH n", "+OK", "MULTI", "+OK", "ONCE mine 1 INCR n", "+QUEUED", "EXEC", noSession)
 		s.expect("WATCH n", "+OK", "MULTI", "+OK", once+" 2 INCR n", "+QUEUED", "EXEC", "*1 :4")
@@ -49,7 +50,8 @@ func TestStoredNameThatAClientChoseOnlyRepeatsItsReply(t *testing.T) {
 		if _, err := c.servers[c.Leader()].write(parseLines("ONCE mine 7 INCR n")); err != nil {
 			c.Fatal(err)
 		}
-		c.session(c.Leader()).expect("ONCE mine 7 INCR n", ":1", "ONCE mine 6 INCR n", "-ERR a later", "ONCE mine 8 INCR n", noSession, "GET n", "$1 1")
+		s := c.session(c.Leader())
+		s.expect("ONCE mine 7 INCR n", ":1", "ONCE mine 6 INCR n", "-ERR a later", "ONCE mine 8 INCR n", noSession, "GET n", "$1 1")
 	})
 }
 

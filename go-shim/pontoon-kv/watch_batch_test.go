@@ -81,10 +81,11 @@ func (q *watchQueue) addWatching(d *database, key string, commands ...string) *q
 
 func TestWatchedTransactionWaitsBehindAWriteOfItsKey(t *testing.T) {
 	for first, want := range map[string]int{
-		"SET a 1": 2, "GET k": 2, "MSET a k": 2, "ONCE c 1 INCR a": 2, "SET a " + strings.Repeat("x", batchBytes): 1,
-		"SET k 1": 1, "MSET a 1 k 1": 1, "RENAME a k": 1, "DEL a k": 1, "ONCE c 1 MSET a 1 k 1": 1, "FLUSHALL": 1,
+		"SET a 1": 2, "GET k": 2, "MSET a k": 2, "ONCE session:c 1 INCR a": 2, "SET a " + strings.Repeat("x", batchBytes): 1,
+		"SET k 1": 1, "MSET a 1 k 1": 1, "RENAME a k": 1, "DEL a k": 1, "ONCE session:c 1 MSET a 1 k 1": 1, "FLUSHALL": 1,
 	} {
 		d, q := newDatabase(), &watchQueue{}
+		apply(d, encode(1, guard{}, [][][]byte{opening([]byte("session:c"))}))
 		q.addWatching(d, "a", first)
 		second := q.addWatching(d, "k", "INCR k")
 		if b := q.choose(d, 7); len(b.writes) != want || second.isDone {

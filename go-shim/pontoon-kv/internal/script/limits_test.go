@@ -61,7 +61,8 @@ func (h heapWatch) Call([][]byte) (Reply, error) {
 func TestChargesCoverTheLiveHeap(t *testing.T) {
 	for _, kept := range []string{
 		"i", "i .. ''", "{}", "{i}", "{a = i}", "{a = i, [0.5] = i}", "{[16000] = i}", "function() return i end", "('x'):gmatch('.')",
-		"coroutine.wrap(function() end)", "loadstring('return 1')", "loadstring(code)", "cjson.decode('[[1],{\"a\":\"b\"}]')", "redis.error_reply('x')",
+		"coroutine.wrap(function() end)", "loadstring('return 1')", "loadstring(code)", "cjson.decode('[[1],{\"a\":\"b\"}]')",
+		"redis.error_reply('x')",
 		"loadstring(string.rep('a=function()end ', 200))",
 		"select(2, pcall(error, 'x'))", "(function() local x = i for j = 1, 40 do x = x + 0.5 end return x end)()",
 	} {
@@ -129,9 +130,11 @@ func TestEndlessScriptsRunOutOfTime(t *testing.T) {
 		"while true do end", "local function f() return f() end f()", "local function f() while true do end end while true do pcall(f) end",
 		"local function f() while true do end end xpcall(f, f)", "coroutine.resume(coroutine.create(function() while true do end end)) return 1",
 		"local co = coroutine.wrap(function() while true do coroutine.yield() end end) while true do co() end",
-		"return string.find(string.rep('a', 200), string.rep('a*', 30) .. 'b')", "return string.gsub(string.rep('a', 200), string.rep('.-', 30) .. 'b', '')",
+		"return string.find(string.rep('a', 200), string.rep('a*', 30) .. 'b')",
+		"return string.gsub(string.rep('a', 200), string.rep('.-', 30) .. 'b', '')",
 		"local s = string.rep('(', 2^23) return s:match('%b()')", "local s = string.rep('x', 2^24) return s:find(s:sub(2^23) .. 'y', 1, true)",
-		megabyte + "return big:find('[' .. big:upper() .. ']')", "table.insert({}, -2^50, 1)", "table.sort({1, 2}, function() while true do end end)",
+		megabyte + "return big:find('[' .. big:upper() .. ']')", "table.insert({}, -2^50, 1)",
+		"table.sort({1, 2}, function() while true do end end)",
 		megabyte + "local other = big .. 'y' while big < other do end", "loadstring('while true do end')()",
 	} {
 		if got, err := run(t, m, source, 0); err != errTime {
@@ -145,7 +148,8 @@ func TestEndlessScriptsRunOutOfTime(t *testing.T) {
 }
 
 func TestHugeNumeralIsNotConverted(t *testing.T) {
-	if got, err := run(t, NewMachine(), "return {tonumber(('0'):rep(4000) .. 7), not tonumber(('1'):rep(2^24))}", time.Hour); got != "*2\r\n:7\r\n:1\r\n" {
+	const source = "return {tonumber(('0'):rep(4000) .. 7), not tonumber(('1'):rep(2^24))}"
+	if got, err := run(t, NewMachine(), source, time.Hour); got != "*2\r\n:7\r\n:1\r\n" {
 		t.Errorf("%q, %v", got, err)
 	}
 }

@@ -274,7 +274,7 @@ var (
 		regexp.MustCompile(`(?s)attempt to index a non-table object\((\w+)\).*`):                   "attempt to index a $1 value",
 		regexp.MustCompile(`cannot perform \w+ operation between (?:number and )?(\w+).*`):         "attempt to perform arithmetic on a $1 value",
 		regexp.MustCompile(`compare (?:(table) with table|(nil) with nil|(boolean) with boolean)`): "compare two $1$2$3 values",
-		regexp.MustCompile(`__unm undefined`):                                                      "attempt to perform arithmetic on a value that is not a number",
+		regexp.MustCompile(`__unm undefined`):                                                      "attempt to negate a value that is not a number",
 	}
 )
 
