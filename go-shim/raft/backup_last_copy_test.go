@@ -14,7 +14,7 @@ import (
 )
 
 // The other two servers lose their disks, and form a new cluster under their old IDs.
-func TestAnotherClusterDoesNotPreventTheBackupOfTheLastCopy(t *testing.T) {
+func TestAnotherClusterDoesNotPreventTheRescueOfTheLastCopy(t *testing.T) {
 	runBulk(t, bulkOptions{isOnDisk: true}, func(c *bulk) {
 		last, first, second := c.roles()
 		c.write(last, 1, 1)
@@ -36,7 +36,7 @@ func TestAnotherClusterDoesNotPreventTheBackupOfTheLastCopy(t *testing.T) {
 		}
 		time.Sleep(20 * time.Second)
 		c.write(c.Leader().State().ID, 20, 1)
-		if _, err := c.Nodes[last].Backup(context.Background(), io.Discard); err != nil {
+		if _, err := c.Nodes[last].Rescue(context.Background(), io.Discard); err != nil {
 			c.Errorf("beside another cluster: %v", err)
 		}
 	})
@@ -62,8 +62,8 @@ func TestServerWithTheLastCopyOutlivesItsRejectionUntilItsLogIsBack(t *testing.T
 		time.Sleep(20 * time.Second)
 		c.Network.Isolate(last, false)
 		time.Sleep(20 * time.Second)
-		if info, err := c.Nodes[last].Backup(context.Background(), io.Discard); err != nil || info.Index != applied {
-			c.Fatalf("the backup has index %d instead of %d: %v", info.Index, applied, err)
+		if info, err := c.Nodes[last].Rescue(context.Background(), io.Discard); err != nil || info.Index != applied {
+			c.Fatalf("the rescue has index %d instead of %d: %v", info.Index, applied, err)
 		}
 		if err := c.Nodes[last].Health(); !errors.Is(err, raft.ErrStorage) {
 			c.Errorf("Health returns %v", err)

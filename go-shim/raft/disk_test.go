@@ -161,7 +161,7 @@ func onDisks(c *rafttest.Cluster) func(id uint64) string {
 	return dir
 }
 
-func TestServerWithoutItsLogRejectsCommandsAndGivesABackup(t *testing.T) {
+func TestServerWithoutItsLogRejectsCommandsAndBackupsButCanBeRescued(t *testing.T) {
 	for _, pattern := range []string{"", "log/manifest", "log/log-*"} {
 		rafttest.Run(t, 1, func(c *rafttest.Cluster) {
 			dir, ctx := onDisks(c), context.Background()
@@ -180,8 +180,12 @@ func TestServerWithoutItsLogRejectsCommandsAndGivesABackup(t *testing.T) {
 			}
 			var backup bytes.Buffer
 			_, err = node.Backup(ctx, &backup)
+			if !errors.Is(err, raft.ErrStorage) || !strings.Contains(err.Error(), "pontoon-kv rescue or Node.Rescue") {
+				c.Errorf("%q: Backup: %v", pattern, err)
+			}
+			_, err = node.Rescue(ctx, &backup)
 			if info, checkErr := raft.CheckBackup(&backup); err != nil || checkErr != nil || info.Index < result.Index {
-				c.Errorf("%q: Backup: %v, %+v, %v", pattern, err, info, checkErr)
+				c.Errorf("%q: Rescue: %v, %+v, %v", pattern, err, info, checkErr)
 			}
 		})
 	}
@@ -332,7 +336,7 @@ func TestServerWithoutItsLogDoesNotCountForARemoval(t *testing.T) {
 }
 
 // No leader confirms a read here, as after a change of leader among servers that store nothing.
-func TestClusterWithoutAnyLogGivesBackups(t *testing.T) {
+func TestClusterWithoutAnyLogCanBeRescued(t *testing.T) {
 	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
 		dir := onDisks(c)
 		result, err := c.Leader().Propose(context.Background(), nil)
@@ -347,7 +351,7 @@ func TestClusterWithoutAnyLogGivesBackups(t *testing.T) {
 		for id, node := range c.Nodes {
 			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 			defer cancel()
-			if info, err := node.Backup(ctx, io.Discard); err != nil || info.Index < result.Index {
+			if info, err := node.Rescue(ctx, io.Discard); err != nil || info.Index < result.Index {
 				c.Errorf("server %d: %+v, %v", id, info, err)
 			}
 		}

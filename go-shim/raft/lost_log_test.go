@@ -66,6 +66,7 @@ func nodeCalls(ctx context.Context, n *raft.Node, other uint64) map[string]func(
 		"RemoveServer":      func() { n.RemoveServer(ctx, absent.ID) },
 		"ReplaceServer":     func() { n.ReplaceServer(ctx, absent.ID+1, absent) },
 		"ReportDown":        func() { n.ReportDown(other) },
+		"Rescue":            func() { n.Rescue(ctx, io.Discard) },
 		"SetMemberData":     func() { n.SetMemberData(ctx, other, "data") },
 		"Snapshot":          func() { n.Snapshot(self.AppliedIndex, make([]byte, 8)) },
 		"Start":             func() { n.Start([]byte("four")) },

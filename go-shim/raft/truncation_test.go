@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/raft"
-	"pontoon.dev/go-shim/trace"
 )
 
 // truncateFiles shortens the files in dir that match a pattern.
@@ -86,7 +85,7 @@ func TestShortenedSnapshotIsNamedAndReplaced(t *testing.T) {
 }
 
 // Unlike a deleted file, a truncated one cannot be read, so the FSM never gets the remaining entries.
-func TestServerWhoseLogIsEmptiedDuringItsReplayGivesABackup(t *testing.T) {
+func TestServerWhoseLogIsEmptiedDuringItsReplayCanBeRescued(t *testing.T) {
 	keepLog := func(config *raft.Config) { config.SnapshotBytes = 1 << 30 }
 	runBulk(t, bulkOptions{isOnDisk: true, configure: keepLog}, func(c *bulk) {
 		leader, follower, other := c.roles()
@@ -115,8 +114,8 @@ func TestServerWhoseLogIsEmptiedDuringItsReplayGivesABackup(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
-		if info, err := node.Backup(ctx, io.Discard); err != nil || info.Index != node.State().AppliedIndex {
-			c.Errorf("Backup returns %+v, %v", info, err)
+		if info, err := node.Rescue(ctx, io.Discard); err != nil || info.Index != node.State().AppliedIndex {
+			c.Errorf("Rescue returns %+v, %v", info, err)
 		}
 	})
 }
@@ -142,15 +141,8 @@ func runWithReplayingLeader(t *testing.T, test func(c *bulk, first uint64, other
 	})
 }
 
-// tryBackup discards a backup of a server.
-func (c *bulk) tryBackup(id uint64) (raft.BackupInfo, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	return c.Nodes[id].Backup(ctx, io.Discard)
-}
-
-// The first server has the only copy of most writes in its memory, so it must not refer to the new leader.
-func TestServerWithoutItsLogGivesABackupIfTheLeaderCannotCatchUp(t *testing.T) {
+// The first server has the only copy of most writes in its memory.
+func TestServerWithoutItsLogCanBeRescuedIfTheLeaderCannotCatchUp(t *testing.T) {
 	for name, isDeleted := range map[string]bool{"truncated": false, "truncated and deleted": true} {
 		t.Run(name, func(t *testing.T) {
 			runWithReplayingLeader(t, func(c *bulk, first uint64, others []uint64) {
@@ -167,48 +159,12 @@ func TestServerWithoutItsLogGivesABackupIfTheLeaderCannotCatchUp(t *testing.T) {
 						c.Fatalf("server %d has applied %d of %d entries", id, applied, written)
 					}
 				}
-				if info, err := c.tryBackup(first); err != nil || info.Index < written {
-					c.Errorf("Backup returns %+v, %v, want index %d", info, err, written)
+				if info, err := c.Nodes[first].Rescue(c.Context(), io.Discard); err != nil || info.Index < written {
+					c.Errorf("Rescue returns %+v, %v, want index %d", info, err, written)
 				}
 			})
 		})
 	}
-}
-
-func TestServerWithoutItsLogRefersToALeaderThatCanCatchUp(t *testing.T) {
-	runWithReplayingLeader(t, func(c *bulk, first uint64, _ []uint64) {
-		_, err := c.tryBackup(first)
-		if !errors.Is(err, raft.ErrStorage) || !strings.Contains(err.Error(), "back up the leader") {
-			c.Errorf("Backup returns %v, want a referral to the leader", err)
-		}
-		own := c.Nodes[first].State()
-		if applied := c.Nodes[own.Leader].State().AppliedIndex; applied >= own.AppliedIndex {
-			c.Errorf("the leader has already applied %d of %d entries", applied, own.AppliedIndex)
-		}
-	})
-}
-
-// After a referral, the operator skips this server, although it may have the only copy.
-func TestServerWithoutItsLogDoesNotReferToALeaderThatHasNotReplied(t *testing.T) {
-	runWithReplayingLeader(t, func(c *bulk, first uint64, others []uint64) {
-		for _, id := range others {
-			c.truncateFiles(c.logDirs[id], "log-*", 0)
-		}
-		time.Sleep(time.Minute)
-		c.Network.Filter(func(from, _ uint64, request []byte) bool {
-			message, _, _ := raft.Describe(request)
-			isHello := from == first && message.Type == trace.PreVote
-			return !isHello
-		})
-		if _, err := c.tryBackup(first); !errors.Is(err, raft.ErrStorage) || !strings.Contains(err.Error(), "try again") {
-			c.Errorf("Backup returns %v, want the advice to try again", err)
-		}
-		c.Network.Filter(nil)
-		written := c.Nodes[first].State().AppliedIndex
-		if info, err := c.tryBackup(first); err != nil || info.Index < written {
-			c.Errorf("Backup returns %+v, %v, want index %d", info, err, written)
-		}
-	})
 }
 
 func TestSnapshotsAndDownloadsAreNotTakenForTruncated(t *testing.T) {
