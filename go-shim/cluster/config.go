@@ -30,7 +30,7 @@ type Config struct {
 	// If Address has port 0, Listen must too. If the two differ, Open sets transport.Options.DialSourceAddress.
 	Listen string
 	// Peers are the addresses of the servers, including this one. Each must lead to a single server.
-	// An empty server needs one of them to be a running member.
+	// An empty server needs one of them to be a running member. The limit is 1,024, as for the members.
 	Peers []string
 	// ClientAddress optionally tells the other servers where this server's clients connect. It follows
 	// Address and a comma in this server's raft.Member.Address. It may change between starts.
@@ -49,8 +49,7 @@ type Config struct {
 	Configure func(*raft.Config, *transport.Options)
 
 	// Learner makes this server a read replica. It serves reads and forwards proposals, but never asks for
-	// a vote, so no majority depends on it. With an empty directory at a voter's address it replaces that
-	// voter, which leaves the cluster with one voter fewer.
+	// a vote, so no majority depends on it.
 	//
 	// Init on such a server returns raft.ErrConfig. So does Open if the directory belongs to a voter, as
 	// after Restore or Recover. To make a replica a voter, open it without the option and call AddServer.
@@ -87,10 +86,17 @@ func (c *Config) settings() (node raft.Config, network transport.Options, err er
 	return node, network, node.Validate()
 }
 
+// peersMax is the core's limit for the members.
+const peersMax = 1024
+
 // checkAddresses checks Address and Peers. Only the server's own address may have port 0.
 func (c *Config) checkAddresses() error {
 	if err := checkHostPort(c.Address); err != nil {
 		return err
+	}
+	if len(c.Peers) > peersMax {
+		return fmt.Errorf("%w: there are %d peers, and a cluster has at most %d servers: the list need not be complete",
+			raft.ErrConfig, len(c.Peers), peersMax)
 	}
 	for _, peer := range c.Peers {
 		if peer == c.Address {

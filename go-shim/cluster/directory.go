@@ -13,11 +13,12 @@ import (
 
 // Recover makes the directory of a stopped server the only member of a new cluster, at the given
 // address. Use it after a majority of the directories is lost, or on a copy, to move or copy a cluster.
-// Then open the other servers with empty directories, and this directory at that address. In that order
-// it also works on a machine that cannot reach its own address.
+// Then open this directory at that address, and the other servers with empty directories, in any order.
+// The new cluster starts when every peer replies and is empty.
 //
 // Commands that were acknowledged without this server are lost, and commands in its log that were
-// never acknowledged take effect. Servers of the old cluster that still run go on separately.
+// never acknowledged take effect. Servers of the old cluster that neither are among the peers nor
+// reach this server go on separately.
 func Recover(dir, address string) error {
 	if err := checkAddress(address); err != nil {
 		return err
@@ -27,8 +28,8 @@ func Recover(dir, address string) error {
 }
 
 // Restore fills an empty or missing directory from a backup, as the only member of a new cluster at
-// the given address. Then open the other servers with empty directories, and this directory at that
-// address. Node.Backup writes a backup of a cluster, and raft.WriteBackup one of any other state.
+// the given address. Then open the servers as after Recover. Node.Backup and Node.Rescue write a backup
+// of a cluster, and raft.WriteBackup one of any other state.
 //
 // An invalid backup leaves the directory as it was. Delete the files of a raft.DurableFSM first.
 func Restore(dir, address string, backup io.Reader) (raft.BackupInfo, error) {

@@ -11,9 +11,10 @@
 //
 //   - A server has a directory, an address and a list of peers. Every server has the same list, at
 //     every start. The list need not be complete or current.
-//   - Only [Server.Init] creates a cluster, once.
-//   - An empty server only waits and joins. At a member's address it replaces that member, and at
-//     another address it is added. Joining needs a leader, so the other voters must have a majority.
+//   - [Server.Init] creates a cluster, once. Like a directory from [Restore] or [Recover], it does so
+//     only if every peer replies and is empty.
+//   - An empty server only waits and joins. At a member's address it waits until you [Server.Remove]
+//     that member. Joining needs a leader, so the other voters must have a majority.
 //   - A server becomes a voter, unless Config.Learner makes it a read replica.
 //   - A directory belongs to its address, and [Open] fails anywhere else. To move a server, add one and
 //     remove the other. To move or copy a cluster, [Recover] or [Restore] one directory, and let the

@@ -143,6 +143,7 @@ func TestMembersReachAnEmptyServerBeforeItsInit(t *testing.T) {
 			s.start("a")
 			s.is(s.servers["a"].Init(s.ctx()), cluster.ErrInitialized, "belongs to")
 			if others == "bc" {
+				s.must(s.servers["b"].Remove(s.ctx(), address("a")))
 				s.settle("abc")
 			}
 		})

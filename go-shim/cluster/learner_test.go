@@ -29,9 +29,14 @@ func (s *site) member(host string) raft.Member {
 
 func TestIsolatedReplicasStopNoWrite(t *testing.T) {
 	for name, prepare := range map[string]func(s *site){
-		"join":     func(*site) {},
-		"restart":  func(s *site) { s.crash("abcxyz"); s.start("xyzabc") },
-		"new disk": func(s *site) { s.crash("xyz"); s.wipe("xyz"); s.start("xyz") },
+		"join":    func(*site) {},
+		"restart": func(s *site) { s.crash("abcxyz"); s.start("xyzabc") },
+		"new disk": func(s *site) {
+			s.crash("xyz")
+			for _, host := range hosts("xyz") {
+				s.replaceDisk(host, "a")
+			}
+		},
 		"restore": func(s *site) {
 			var backup bytes.Buffer
 			_, err := s.servers["x"].Backup(s.ctx(), &backup)
@@ -117,18 +122,21 @@ func TestRecoveredReplicaDoesNotStartWithTheOption(t *testing.T) {
 		s.must(cluster.Recover(s.dir("x"), address("x")))
 		s.is(s.open("x"), raft.ErrConfig, "only voter")
 		s.setLearners("")
+		s.peers = "x"
 		s.start("x")
 		s.settle("x")
 	})
 }
 
-func TestEmptyReplicaReplacesAVoterWithoutItsVote(t *testing.T) {
+func TestEmptyReplicaAtAVotersAddressWaitsAndThenJoinsWithoutAVote(t *testing.T) {
 	run(t, "abc", func(s *site) {
 		s.create("abc")
 		s.crash("c")
 		s.wipe("c")
 		s.setLearners("c")
 		s.start("c")
+		s.expectWaiting("c", address("c"))
+		s.must(s.servers["a"].Remove(s.ctx(), address("c")))
 		s.settle("Cab")
 	})
 }

@@ -21,10 +21,12 @@ const logInterval = 10 * time.Second
 // localPort matches the part of a network error that differs with each connection.
 var localPort = regexp.MustCompile(`\S+->`)
 
-// Health is like raft.Node.Health, and also covers the server's membership. It reports
-// raft.ErrNotAdmitted, with the reason, until a server that started empty has joined in its role. It
-// reports ErrRemoved once a removed server has learned of its removal from the leader. An only member
-// warns with raft.ErrForeignCluster while a listed peer belongs to another cluster.
+// Health is like raft.Node.Health, and also covers the server's membership. Each error gives the reason and the remedy.
+//
+//   - raft.ErrNotAdmitted lasts until a server that started empty has joined in its role.
+//   - raft.ErrNoLeader lasts while a restored or recovered server waits for its peers.
+//   - ErrRemoved begins when a removed server learns of its removal from the leader.
+//   - raft.ErrForeignCluster is the warning of an only member while a listed peer belongs to another cluster.
 func (s *Server) Health() error {
 	s.mu.Lock()
 	finding := s.finding
@@ -35,12 +37,14 @@ func (s *Server) Health() error {
 	switch {
 	case err != nil: // the node has stopped
 		return health
+	case s.isHeld():
+		return withListenerError(cmp.Or(finding, errHeld), &s.network)
 	case errors.Is(finding, ErrRemoved):
 		return finding
 	case !isMember || s.awaitsVote(own) || own.Address == s.config.Address && s.config.ClientAddress != "":
 		waiting := fmt.Errorf("%w: %w", raft.ErrNotAdmitted, cmp.Or(finding, errJoining))
-		if errors.Is(health, raft.ErrStorage) { // as after a late mount, which makes the advice to run init wrong
-			return fmt.Errorf("%w: %w", raft.ErrNotAdmitted, health)
+		if errors.Is(health, raft.ErrStorage) { // the advice to run init or to remove a member would be wrong
+			return fmt.Errorf("%w: if a volume was mounted late, restart this server, which has not joined: %w", raft.ErrNotAdmitted, health)
 		} else if s.State().Term == 0 { // the node knows no more than that
 			return withListenerError(waiting, &s.network)
 		}
@@ -66,34 +70,48 @@ func (s *Server) awaitsVote(own raft.Member) bool { return own.Learner && !s.IsD
 
 // keepMembership is the membership goroutine. It runs until the server stops or learns of its removal.
 func (s *Server) keepMembership() {
-	var kind, logged string
-	var since, loggedAt time.Time
+	var log findingLog
+	if s.hold != nil {
+		s.awaitNewCluster(&log)
+	}
 	for isRunning := true; isRunning; isRunning = s.pause(s.ctx, s.timeouts.round, s.wakeup) == nil {
 		finding := s.round()
 		if s.ctx.Err() != nil {
 			return
 		}
-		s.mu.Lock()
-		s.finding = finding
-		s.mu.Unlock()
-		if now, _, _ := strings.Cut(fmt.Sprint(finding), ":"); now != kind {
-			kind, since = now, time.Now()
-		}
-		isRemoved := errors.Is(finding, ErrRemoved)
-		grace := s.timeouts.reply // an election is no reason for a warning
-		if errors.Is(finding, errNoCluster) {
-			grace = logInterval // nor is a prompt Init
-		}
-		if finding == nil || !isRemoved && time.Since(since) <= grace {
-			continue
-		}
-		if text := localPort.ReplaceAllString(finding.Error(), ""); isRemoved || text != logged && time.Since(loggedAt) >= logInterval {
-			logged, loggedAt = text, time.Now()
-			s.nodeConfig.Logger.Warn("cluster: the membership needs attention", "reason", finding)
-		}
-		if isRemoved {
+		s.report(finding, &log)
+		if errors.Is(finding, ErrRemoved) {
 			return
 		}
+	}
+}
+
+// findingLog keeps the membership goroutine from logging brief or repeated findings.
+type findingLog struct {
+	kind, logged    string
+	since, loggedAt time.Time
+}
+
+// report passes the result of a round to Health, and logs it if it lasts.
+func (s *Server) report(finding error, log *findingLog) {
+	s.mu.Lock()
+	s.finding = finding
+	s.mu.Unlock()
+	if kind, _, _ := strings.Cut(fmt.Sprint(finding), ":"); kind != log.kind {
+		log.kind, log.since = kind, time.Now()
+	}
+	if finding == nil {
+		return
+	}
+	grace := s.timeouts.reply // an election is no reason for a warning
+	if errors.Is(finding, errNoCluster) {
+		grace = logInterval // nor is a prompt Init
+	}
+	text := localPort.ReplaceAllString(finding.Error(), "")
+	isDue := time.Since(log.since) > grace && text != log.logged && time.Since(log.loggedAt) >= logInterval
+	if isDue || errors.Is(finding, ErrRemoved) {
+		log.logged, log.loggedAt = text, time.Now()
+		s.nodeConfig.Logger.Warn("cluster: the membership needs attention", "reason", finding)
 	}
 }
 
@@ -141,7 +159,7 @@ func (s *Server) round() error {
 	self := raft.Member{ID: own.ID, Address: s.config.memberAddress(), Learner: s.config.Learner}
 	err := s.callLeader(s.ctx, leader.Leader, joinRequest(self, leader.Cluster))
 	if errors.Is(err, hook.ErrRemovedID) {
-		return fmt.Errorf("%w, or replaced by another directory: stop it. To add %s again, move %s aside and start it empty", ErrRemoved, s.config.Address, s.config.Dir)
+		return fmt.Errorf("%w: stop it. To add %s again, move the files in %s aside and start it empty", ErrRemoved, s.config.Address, s.config.Dir)
 	} else if err != nil {
 		return fmt.Errorf("joining through the leader: %v", err)
 	}
@@ -158,8 +176,8 @@ func (s *Server) proveAddress() {
 	s.callAll(s.ctx, s.others(slices.Concat(s.config.Peers, addressesOf(members, ""))), request{CallBack: true, Cluster: s.Identity().Cluster})
 }
 
-// findOtherClusters returns a warning if listed peers belong to other clusters. That happens if every
-// server is restored or recovered, and no Raft message would reveal it.
+// findOtherClusters returns a warning if listed peers belong to other clusters. That happens after ForceInit,
+// or if a peer returns with an old directory, and no Raft message would reveal it.
 func findOtherClusters(own uint64, peers []status) error {
 	foreign := slices.DeleteFunc(peers, func(st status) bool {
 		return st.err != nil || st.IsEmpty || st.Cluster == 0 || st.Cluster == own
@@ -221,13 +239,19 @@ func (s *Server) findLeader(own status, invited []status) (leader status, err er
 		return leader, nil
 	case !own.IsEmpty:
 		if empty := slices.DeleteFunc(invited, func(st status) bool { return !st.IsEmpty }); len(empty) > 0 {
-			return leader, fmt.Errorf("%s: an empty server can join only after the other members have elected a leader", describe(empty))
+			return leader, fmt.Errorf("%s: check its volume and its path. An empty server can join only after the other members have elected a leader",
+				describe(empty))
 		}
 		return leader, nil
+	case slices.ContainsFunc(inCluster, func(st status) bool { return st.IsHeld }):
+		return leader, fmt.Errorf("a new cluster has not started yet: %s: check the health of the waiting server", describe(found))
 	case len(inCluster) > 0:
-		return leader, fmt.Errorf("no peer knows a leader: %s: start the other members. If a majority has lost its directories for good, "+
-			"recover from the one with the most recent log, but read docs/recover.md first", describe(found))
+		return leader, fmt.Errorf("no peer knows a leader: %s: "+checkVolume+", and start the other members. Only if a majority has lost "+
+			"its directories for good, recover from the one with the most recent log, but read docs/recover.md first", describe(found))
 	}
-	return leader, fmt.Errorf("%w: %s: for a new cluster, run init once. Otherwise start its members, and check this server's directory, peers and certificates",
-		errNoCluster, cmp.Or(describe(found), "it has no other peers"))
+	return leader, fmt.Errorf("%w: %s: if one has run here, "+checkVolume+", start its members, and check the peers and certificates. "+
+		"Only for a new cluster, run init once", errNoCluster, cmp.Or(describe(found), "it has no other peers"))
 }
+
+// checkVolume is the first advice to an empty server.
+const checkVolume = "check that this server's volume is mounted and its path is right"

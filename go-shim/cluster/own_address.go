@@ -21,7 +21,8 @@ const (
 // checkAddress decides whether the server may start, and whether it may send before it is reached at its address.
 func (s *Server) checkAddress(info hook.StorageInfo, options transport.Options) error {
 	if options.Address != s.config.Address {
-		return s.checkOwnAddress(info.IsOnlyVoter)
+		awaitsPeers := info.IsNewCluster && len(s.others(s.config.Peers)) > 0 // they may start later, and reach it then
+		return s.checkOwnAddress(info.IsOnlyVoter && !awaitsPeers)
 	}
 	if options.Listener != nil && info.IsOnlyVoter {
 		if err := s.checkSuppliedListener(info); err != nil {
@@ -62,14 +63,14 @@ func errOtherProcess(address string) error {
 
 // checkOwnAddress tests an address that the server has not bound. An only voter must be reached there,
 // because it sends no request before it serves, and so a copy of its machine would be a second cluster.
-func (s *Server) checkOwnAddress(isOnlyVoter bool) error {
+func (s *Server) checkOwnAddress(mustBeReached bool) error {
 	s.tcp.Group(controlGroup).Serve(handler{s: s, isStarting: true})
 	for began := time.Now(); ; time.Sleep(s.timeouts.round) {
 		other := s.call(s.ctx, s.config.Address, request{})
 		switch {
 		case other.err == nil && other.Address == s.config.Address:
 			return errOtherProcess(other.Address)
-		case !isOnlyVoter || s.network.isOpen.Load():
+		case !mustBeReached || s.network.isOpen.Load():
 			return nil
 		case portOf(s.tcp.Address()) == portOf(s.config.Address) && isOwnPod(s.config.Address):
 			s.network.isOpen.Store(true)

@@ -45,11 +45,11 @@ func (s *site) expectTree(dir string, want map[string]string, after string) {
 	}
 }
 
-// expectBackup takes a backup from a running server, and checks that it has every write.
-func (s *site) expectBackup(host string) {
+// expectRescue rescues a running server, and checks that the result has every write.
+func (s *site) expectRescue(host string) {
 	s.Helper()
 	var backup bytes.Buffer
-	_, err := s.servers[host].Backup(s.ctx(), &backup)
+	_, err := s.servers[host].Rescue(s.ctx(), &backup)
 	s.must(err)
 	for _, command := range s.written {
 		if !bytes.Contains(backup.Bytes(), []byte(command)) {
@@ -141,9 +141,11 @@ func (s *site) checkReplacement(part string, replace func(path, other string) er
 		s.expectTree(path, before, "a write")
 		_, _ = server.TakeSnapshot(s.ctx()) // it succeeds only while the snapshots have their own directory
 		s.expectTree(path, before, "a snapshot")
-		s.expectBackup("a")
+		_, _ = server.Backup(s.ctx(), io.Discard) // it fails once the server has noticed the loss of its log
+		s.expectRescue("a")
 		time.Sleep(time.Minute)
-		s.expectBackup("a")
+		_, _ = server.Backup(s.ctx(), io.Discard)
+		s.expectRescue("a")
 		s.expectTree(path, before, "a backup")
 		if server.Health() == nil {
 			s.Error("the server reports nothing")
@@ -165,7 +167,7 @@ func TestServerRestartsOnAVolumeThatWasMountedLate(t *testing.T) {
 			s.must(replacements["mounted over"](s.dir(host), s.dir(host)+".volume"))
 		}
 		time.Sleep(5 * time.Second)
-		_, err := s.servers["a"].Backup(s.ctx(), new(bytes.Buffer))
+		_, err := s.servers["a"].Rescue(s.ctx(), new(bytes.Buffer))
 		s.is(err, raft.ErrStorage, "no state")
 		s.is(s.servers["a"].Health(), raft.ErrStorage, "late mount")
 		s.is(s.servers["a"].Init(s.ctx()), raft.ErrStorage, "late mount")
@@ -234,13 +236,13 @@ func TestSnapshotsContinueAfterTheirDirectoryWasDeletedOrMoved(t *testing.T) {
 	}
 }
 
-func TestBackupLeavesThePathOfAMovedDirectoryFree(t *testing.T) {
+func TestRescueLeavesThePathOfAMovedDirectoryFree(t *testing.T) {
 	run(t, "", func(s *site) {
 		s.createAlone("a")
 		s.must(os.Rename(s.dir("a"), s.dir("moved")))
 		before := s.tree(s.root)
 		time.Sleep(5 * time.Second)
-		s.expectBackup("a")
+		s.expectRescue("a")
 		s.expectTree(s.root, before, "the backup")
 		s.must(os.Rename(s.dir("moved"), s.dir("a")))
 		s.settle("a")
@@ -257,7 +259,11 @@ func TestSnapshotsThatAreRestoredInPlaceStay(t *testing.T) {
 		for _, part := range []string{"/log", "/snapshots"} {
 			s.must(replacements["emptied and filled again"](s.dir("a"+part), s.dir("b"+part)))
 		}
-		s.expectBackup("a") // before the server has noticed anything
+		_, err := s.servers["a"].Backup(s.ctx(), io.Discard) // before the server has noticed anything
+		if err != nil {
+			s.is(err, raft.ErrStorage, "rescue")
+		}
+		s.expectRescue("a")
 		time.Sleep(5 * time.Second)
 		s.crash("a")
 		for _, part := range []string{"/log", "/snapshots"} {
@@ -269,7 +275,7 @@ func TestSnapshotsThatAreRestoredInPlaceStay(t *testing.T) {
 	})
 }
 
-func TestServerWhoseLogVanishesBeforeANewSegmentGivesABackup(t *testing.T) {
+func TestServerWhoseLogVanishesBeforeANewSegmentCanBeRescued(t *testing.T) {
 	for _, returns := range []bool{false, true} {
 		run(t, "", func(s *site) {
 			s.createAlone("a")
@@ -281,7 +287,7 @@ func TestServerWhoseLogVanishesBeforeANewSegmentGivesABackup(t *testing.T) {
 			}
 			time.Sleep(10 * time.Second)
 			s.is(server.Health(), raft.ErrStorage, "vanished")
-			s.expectBackup("a")
+			s.expectRescue("a")
 			if returns {
 				s.must(os.Rename(s.dir("moved"), s.dir("a")))
 				time.Sleep(10 * time.Second)
@@ -291,7 +297,7 @@ func TestServerWhoseLogVanishesBeforeANewSegmentGivesABackup(t *testing.T) {
 	}
 }
 
-func TestBackupDoesNotWaitForEntriesThatTheServerCannotSave(t *testing.T) {
+func TestRescueDoesNotWaitForEntriesThatTheServerCannotSave(t *testing.T) {
 	run(t, "abc", func(s *site) {
 		s.create("abc")
 		server := s.servers["a"]
@@ -300,7 +306,7 @@ func TestBackupDoesNotWaitForEntriesThatTheServerCannotSave(t *testing.T) {
 		s.must(err)
 		time.Sleep(10 * time.Second)
 		s.crash("bc")
-		s.expectBackup("a")
+		s.expectRescue("a")
 	})
 }
 
@@ -339,7 +345,7 @@ func (c *countedList) Save() (func(io.Writer) error, error) {
 	return func(w io.Writer) error { time.Sleep(time.Second); return write(w) }, err
 }
 
-func TestBackupsFromMemoryShareOneFileAndCloseIt(t *testing.T) {
+func TestRescuesShareOneFileAndCloseIt(t *testing.T) {
 	run(t, "a", func(s *site) {
 		fsm := &countedList{}
 		s.fsm = fsm
@@ -351,15 +357,15 @@ func TestBackupsFromMemoryShareOneFileAndCloseIt(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		results := make(chan error)
 		for range 4 {
-			go func() { _, err := server.Backup(s.Context(), io.Discard); results <- err }()
+			go func() { _, err := server.Rescue(s.Context(), io.Discard); results <- err }()
 		}
 		s.must(errors.Join(<-results, <-results, <-results, <-results))
 		if saves := fsm.saves.Load(); saves != 1 {
-			s.Errorf("four backups have saved the state %d times", saves)
+			s.Errorf("four rescues have saved the state %d times", saves)
 		}
 		brief, cancel := context.WithTimeout(s.Context(), time.Second/2)
 		defer cancel()
-		_, err := server.Backup(brief, io.Discard)
+		_, err := server.Rescue(brief, io.Discard)
 		s.is(err, context.DeadlineExceeded, "")
 		time.Sleep(time.Second)
 		open, _ := os.ReadDir("/proc/self/fd") // only Linux has it

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/raft"
@@ -75,8 +76,9 @@ func TestNewClusterStartsWhereNoMachineReachesItsOwnAddress(t *testing.T) {
 			}
 			s.must(err)
 
-			s.is(s.open("a"), cluster.ErrWrongAddress, "start the other servers before this one")
-			s.start("bca")
+			s.start("a")
+			time.Sleep(time.Minute)
+			s.start("bc")
 			s.settle("abc")
 		})
 	}

@@ -45,10 +45,11 @@ func (s *site) awaitVoters(host, want string, limit time.Duration) {
 	}
 }
 
-func TestServerWithASlowDiskReplacesAMember(t *testing.T) {
+func TestServerWithASlowDiskJoins(t *testing.T) {
 	run(t, "abc", func(s *site) {
 		s.create("abc")
 		s.crash("c")
+		s.must(s.servers["a"].Remove(s.ctx(), address("c")))
 		s.wipe("c")
 		wrap := hook.WrapStorage
 		hook.WrapStorage = func(_ string, storage any) any {
@@ -56,7 +57,10 @@ func TestServerWithASlowDiskReplacesAMember(t *testing.T) {
 		}
 		s.start("c")
 		hook.WrapStorage = wrap
-		defer s.keepWriting("a")()
+		stop := s.keepWriting("a")
+		defer stop()
+		s.awaitVoters("c", "Cab", 5*time.Minute)
+		stop() // a learner gets its vote only when it keeps up with the log
 		s.awaitVoters("c", "abc", 5*time.Minute)
 	})
 }

@@ -4,6 +4,7 @@ package cluster_test
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net"
@@ -41,14 +42,17 @@ func withAndWithoutTLS(t *testing.T, test func(s *site, spellings map[string]str
 	}
 }
 
-func TestDiskReplacedUnderAnotherSpellingReplacesItsMember(t *testing.T) {
+func TestEmptyServerUnderAnotherSpellingWaitsForTheRemovalOfItsMember(t *testing.T) {
 	withAndWithoutTLS(t, func(s *site, spellings map[string]string) {
 		for _, at := range []string{"c.test:7001", "c:7001", "a.test:7001"} {
 			host := at[:1]
 			s.crash(host)
 			s.wipe(host)
+			stored := cmp.Or(spellings[host], address(host))
 			spellings[host] = at
 			s.start(host)
+			s.expectWaiting(host, stored)
+			s.must(s.servers["b"].Remove(s.ctx(), stored))
 			s.settle("abc")
 			s.write(host)
 		}
@@ -81,16 +85,14 @@ func TestLoopbackAddressNamesNoMemberOfSeveralMachines(t *testing.T) {
 	})
 }
 
-func TestOldDiskEndsAReplacementUnderAnotherSpelling(t *testing.T) {
+func TestOldDiskReturnsAfterAnEmptyStartUnderAnotherSpelling(t *testing.T) {
 	withAndWithoutTLS(t, func(s *site, spellings map[string]string) {
 		s.crash("c")
 		s.copyDir("c", "old")
 		s.wipe("c")
 		spellings["c"] = "c.test:7001"
 		s.start("c")
-		for s.voters("a") != "Cabc" {
-			time.Sleep(time.Millisecond)
-		}
+		s.expectWaiting("c", address("c"))
 		s.crash("c")
 		s.copyDir("old", "c")
 		delete(spellings, "c")

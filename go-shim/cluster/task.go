@@ -18,8 +18,8 @@ type task struct {
 	expiry *time.Timer // calls cancel
 }
 
-var errInProgress = errors.New("the leader waits until the members have caught up, and until a member that is being " +
-	"replaced is silent: if that lasts, check the members' health, their disks and the network between them")
+var errInProgress = errors.New("the leader waits until the members have caught up: " +
+	"if that lasts, check the members' health, their disks and the network between them")
 
 // awaitChange starts the task for a request unless it is running, and waits briefly for its result.
 func (s *Server) awaitChange(ctx context.Context, req request) error {

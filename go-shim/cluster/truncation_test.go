@@ -70,10 +70,9 @@ func TestLogThatIsEmptiedDuringWritesLosesNoAcknowledgedWrite(t *testing.T) {
 				for _, host := range hosts(names) {
 					s.expectTruncatedLog(host)
 					var backup bytes.Buffer
-					info, err := s.servers[host].Backup(s.ctx(), &backup)
-					if err != nil {
-						s.is(err, raft.ErrStorage, "were truncated: back up the leader")
-					} else if info.Index > latestIndex {
+					info, err := s.servers[host].Rescue(s.ctx(), &backup)
+					s.must(err)
+					if info.Index > latestIndex {
 						latest, latestIndex = backup.Bytes(), info.Index
 					}
 				}
@@ -98,10 +97,9 @@ func TestServerWhoseLogWasEmptiedGetsANewDisk(t *testing.T) {
 			s.expectTruncatedLog(host)
 			s.write("c")
 			_, err := s.servers[host].Backup(s.ctx(), io.Discard)
-			s.is(err, raft.ErrStorage, "were truncated: back up the leader")
+			s.is(err, raft.ErrStorage, "back up another server, or rescue this one")
 			s.crash(host)
-			s.wipe(host)
-			s.start(host)
+			s.replaceDisk(host, "c")
 			s.settle("abc")
 		})
 	}
@@ -120,7 +118,7 @@ func TestLogThatIsMovedAndThenEmptiedReportsTheTruncation(t *testing.T) {
 	})
 }
 
-func TestServerWhoseLogIsEmptiedBeforeANewSegmentGivesABackup(t *testing.T) {
+func TestServerWhoseLogIsEmptiedBeforeANewSegmentCanBeRescued(t *testing.T) {
 	run(t, "", func(s *site) {
 		s.createAlone("a")
 		s.emptyFiles("a", "log/log-*")
@@ -128,7 +126,7 @@ func TestServerWhoseLogIsEmptiedBeforeANewSegmentGivesABackup(t *testing.T) {
 		s.must(err)
 		time.Sleep(10 * time.Second)
 		s.expectTruncatedLog("a")
-		s.expectBackup("a")
+		s.expectRescue("a")
 	})
 }
 

@@ -80,7 +80,7 @@ func lookupHost(ctx context.Context, host string) (ips []string, err error) {
 func decideFallback(at place, hello greeting) resolve.Fallback {
 	switch {
 	case strings.HasPrefix(at.address, dialer.AnyHost):
-		return resolve.Never // the reply decides which member a new server replaces
+		return resolve.Never // the reply decides whether a new server is at a member's address
 	case at.id == anyServer:
 		return resolve.UnlessNameIsGone // no ID would show that another server has that address now
 	case hello.name == probeName:

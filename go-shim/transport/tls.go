@@ -104,6 +104,9 @@ func (t *TCP) connectAs(ctx context.Context, address, name string, via route) (n
 	secure := tls.Client(conn, clientConfig(own.config, name))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		conn.Close()
+		if record := (tls.RecordHeaderError{}); errors.As(err, &record) && isText(record.RecordHeader[:]) {
+			err = otherProtocol(record.RecordHeader[:])
+		}
 		return nil, fmt.Errorf("transport: %s: %w", address, err)
 	}
 	return secure, nil

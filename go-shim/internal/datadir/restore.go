@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"pontoon.dev/go-shim/internal/owner"
 	"pontoon.dev/go-shim/internal/pinned"
@@ -33,8 +34,9 @@ func (d Dir) Restore(id uint64, address string, backup io.Reader) (raft.BackupIn
 		return raft.BackupInfo{}, err
 	}
 	for _, entry := range entries {
-		if entry.Name() != "lost+found" {
-			return raft.BackupInfo{}, fmt.Errorf("%s is not empty, it has %q: restore into a new directory", d, entry.Name())
+		if entry.Name() != "lost+found" && !isAside(entry) {
+			return raft.BackupInfo{}, fmt.Errorf("%s is not empty, it has %q: restore into a new directory, or move its files into %s",
+				d, entry.Name(), filepath.Join(dir, asidePrefix))
 		}
 	}
 	staged := d.Staging()
@@ -50,6 +52,13 @@ func (d Dir) Restore(id uint64, address string, backup io.Reader) (raft.BackupIn
 		return raft.BackupInfo{}, err
 	}
 	return info, publish(string(staged), home)
+}
+
+// asidePrefix begins the names of the subdirectories into which an operator moves old files. The shell's * leaves them out.
+const asidePrefix = ".old"
+
+func isAside(entry os.DirEntry) bool {
+	return entry.IsDir() && strings.HasPrefix(entry.Name(), asidePrefix)
 }
 
 // stage writes a complete data directory.

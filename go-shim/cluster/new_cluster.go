@@ -1,0 +1,120 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/internal/storageinfo"
+	"pontoon.dev/go-shim/raft"
+)
+
+// heldLog is the log of a restored or recovered directory that has not started its cluster. It stores nothing until the
+// hold ends. The server therefore cannot vote for itself, and is held again after a crash. See README.md.
+type heldLog struct {
+	raft.Storage
+	ended     chan struct{} // closed after isAllowed is set
+	isAllowed bool
+}
+
+// Save implements raft.Storage.
+func (h *heldLog) Save(change *raft.Change) error {
+	<-h.ended
+	if !h.isAllowed {
+		return raft.ErrClosed
+	}
+	return h.Storage.Save(change)
+}
+
+// StorageInfo implements storageinfo.Described.
+func (h *heldLog) StorageInfo() storageinfo.Info { return storageinfo.Of(h.Storage) }
+
+// isHeld reports whether the server waits for its peers before it starts a new cluster.
+func (s *Server) isHeld() bool {
+	if s.hold == nil {
+		return false
+	}
+	select {
+	case <-s.hold.ended:
+		return false
+	default:
+		return true
+	}
+}
+
+var errHeld = fmt.Errorf("%w: this directory was restored or recovered, and starts its cluster when every peer replies and is empty",
+	raft.ErrNoLeader)
+
+// awaitNewCluster holds the server until it may start its cluster, or stops.
+func (s *Server) awaitNewCluster(log *findingLog) {
+	defer close(s.hold.ended)
+	resume := hook.PauseTimer(s.Node) // the node would report its held vote as a stalled disk
+	for {
+		hasListened := !s.mayBeKnown() || time.Now().After(s.invitationDeadline())
+		finding := s.checkNewCluster()
+		if s.ctx.Err() != nil {
+			break
+		}
+		s.report(finding, log)
+		if finding == nil && hasListened {
+			s.hold.isAllowed = true
+			s.nodeConfig.Logger.Info("cluster: every peer is empty, so this directory starts a new cluster", "address", s.config.Address)
+			resume()
+			return
+		}
+		if s.pause(s.ctx, s.timeouts.round, nil) != nil {
+			break
+		}
+	}
+	s.Stop() // first, so that a rejected Save does not count as a failure of the disk
+}
+
+// checkNewCluster asks the servers that Init would ask, and returns what keeps this one from starting its cluster.
+func (s *Server) checkNewCluster() error {
+	own := s.status("")
+	var obstacles []string
+	for _, peer := range slices.DeleteFunc(s.askAllPeers(s.ctx), own.isSameServer) {
+		if obstacle := obstacleOf(peer); obstacle != "" {
+			obstacles = append(obstacles, obstacle)
+		}
+	}
+	if len(obstacles) > 0 {
+		return fmt.Errorf("%w: %s", errHeld, strings.Join(obstacles, "; "))
+	}
+	if err := s.checkReachable(s.ctx); err != nil {
+		return fmt.Errorf("%w: %w", errHeld, err)
+	}
+	return nil
+}
+
+// isSameServer reports whether a reply comes from this server, under another name. A recovered copy of a directory
+// has the original's server ID.
+func (st status) isSameServer(other status) bool {
+	return other.ID == st.ID && other.Cluster == st.Cluster && other.Address == st.Address
+}
+
+// obstacleOf returns why a peer keeps a restored or recovered server waiting, with the remedy. It returns "" for an empty peer.
+func obstacleOf(peer status) string {
+	switch {
+	case errors.Is(peer.err, hook.ErrOtherProtocol):
+		return peer.String() + ": correct the peers"
+	case peer.err != nil:
+		return peer.String() + ": start it with an empty directory. If it is gone for good, restart every server without it in the peers"
+	case peer.IsHeld:
+		return peer.String() + ": keep only one such directory, move the other's files aside, and start that server empty"
+	case peer.Leader != "":
+		return peer.String() + ", which has a leader and may have later writes: to keep that cluster, move this server's files aside. " +
+			"To give it up, move the files of its servers aside, and start them empty"
+	case !peer.IsEmpty:
+		return peer.String() + ": move its files aside, and start it empty"
+	case peer.HasLostLog:
+		return peer.String() + ": restart it"
+	case peer.IsInitializing:
+		return "an init is in progress at " + peer.at
+	default:
+		return ""
+	}
+}
