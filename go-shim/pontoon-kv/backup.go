@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -20,15 +21,30 @@ import (
 )
 
 // backupCommand is "pontoon-kv backup".
-func backupCommand(args []string) error {
-	a, args, err := parseRemote(flag.NewFlagSet("backup", flag.ExitOnError), "HOST:PORT FILE", 2, 2, args)
+func backupCommand(args []string) error { return saveState("backup", args) }
+
+// rescueCommand is "pontoon-kv rescue".
+func rescueCommand(args []string) error {
+	if err := saveState("rescue", args); err != nil {
+		return err
+	}
+	fmt.Fprintln(os.Stderr, "It has only what this server has applied. Rescue the other servers too, and compare the entries.")
+	return nil
+}
+
+// saveState runs the command with this name, which is also its subcommand of RAFT.
+func saveState(name string, args []string) error {
+	a, args, err := parseRemote(flag.NewFlagSet(name, flag.ExitOnError), "HOST:PORT FILE", 2, 2, args)
 	if err != nil {
 		return err
 	}
 	var info raft.BackupInfo
 	at, path := args[0], args[1]
 	if path == "-" {
-		info, err = fetchBackup(context.Background(), at, a, os.Stdout)
+		if err := makePrivate(os.Stdout); err != nil {
+			return err
+		}
+		info, err = fetchBackup(context.Background(), name, at, a, os.Stdout)
 		if err == nil {
 			err = syncOutput(os.Stdout)
 		}
@@ -36,12 +52,12 @@ func backupCommand(args []string) error {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
 		err = writeNewFile(path, func(file io.Writer) (err error) {
-			info, err = fetchBackup(ctx, at, a, file)
+			info, err = fetchBackup(ctx, name, at, a, file)
 			return err
 		})
 	}
 	if err != nil {
-		return fmt.Errorf("backup of %s failed: %w", at, err)
+		return fmt.Errorf("%s of %s failed: %w", name, at, err)
 	}
 	fmt.Fprintln(os.Stderr, "Wrote", describeBackup(info)+".")
 	return nil
@@ -70,7 +86,7 @@ func dialUntil(ctx context.Context, at string, a access) (*remote, error) {
 }
 
 // fetchBackup copies a server's backup to w, and verifies it on the way.
-func fetchBackup(ctx context.Context, at string, a access, w io.Writer) (raft.BackupInfo, error) {
+func fetchBackup(ctx context.Context, name, at string, a access, w io.Writer) (raft.BackupInfo, error) {
 	r, err := dialUntil(ctx, at, a)
 	if err != nil {
 		return raft.BackupInfo{}, err
@@ -78,7 +94,7 @@ func fetchBackup(ctx context.Context, at string, a access, w io.Writer) (raft.Ba
 	defer r.Close()
 	defer context.AfterFunc(ctx, func() { r.Close() })()
 	r.conn.expect(timeout, 0)
-	if err := r.send([]string{"RAFT", "BACKUP"}); err != nil {
+	if err := r.send([]string{"RAFT", strings.ToUpper(name)}); err != nil {
 		return raft.BackupInfo{}, r.explain(err)
 	}
 	info, err := raft.CheckBackup(io.TeeReader(&chunkReader{remote: r}, w))
@@ -88,7 +104,7 @@ func fetchBackup(ctx context.Context, at string, a access, w io.Writer) (raft.Ba
 	return info, err
 }
 
-// chunkReader joins the bulk strings that reply to RAFT BACKUP.
+// chunkReader joins the bulk strings that reply to RAFT BACKUP or RAFT RESCUE.
 type chunkReader struct {
 	remote *remote
 	chunk  bytes.Buffer
@@ -140,6 +156,20 @@ func writeNewFile(path string, write func(io.Writer) error) error {
 	}
 	os.Remove(file.Name()) // before the sync, so that a power cut does not bring it back
 	return datadir.Sync(filepath.Dir(path))
+}
+
+// makePrivate takes the permissions of other users from standard output, if it is redirected to a file.
+func makePrivate(output *os.File) error {
+	const others = 0o077
+	info, err := output.Stat()
+	if err != nil || !info.Mode().IsRegular() || info.Mode()&others == 0 {
+		return nil
+	}
+	if err := output.Chmod(info.Mode() &^ others); err != nil {
+		return fmt.Errorf("other users can read the file on standard output, and it cannot be made private: %w: "+
+			"run umask 077 before you redirect to a new file, or give the file's name instead of -", err)
+	}
+	return nil
 }
 
 // syncOutput makes standard output durable if it is redirected to a file.

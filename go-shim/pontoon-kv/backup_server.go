@@ -26,23 +26,27 @@ func (s *server) takeSnapshot(ctx context.Context) reply {
 	return integer(int64(index))
 }
 
-// streamBackup is RAFT BACKUP. It replies with the backup as a sequence of bulk strings, and then
+// streamBackup is RAFT BACKUP or RAFT RESCUE. It replies with the backup as a sequence of bulk strings, and then
 // with OK or an error. It then closes the connection, because other clients expect a single reply.
-func (s *server) streamBackup(conn *connection) reply {
+func (s *server) streamBackup(conn *connection, isRescue bool) reply {
 	conn.hasQuit = true
 	conn.raw.Conn = progressConn{conn.raw.Conn}
-	if err := s.sendBackup(conn); err != nil {
+	if err := s.sendBackup(conn, isRescue); err != nil {
 		return failure("ERR %v", err)
 	}
 	return replyOK
 }
 
-func (s *server) sendBackup(conn *connection) error {
+func (s *server) sendBackup(conn *connection, isRescue bool) error {
+	write := s.node.Backup
+	if isRescue {
+		write = s.node.Rescue
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	chunks, done := chunkWriter{ctx, make(chan []byte)}, make(chan error, 1)
 	go func() {
-		_, err := s.node.Backup(ctx, chunks)
+		_, err := write(ctx, chunks)
 		done <- err
 	}()
 	heartbeat := time.NewTicker(backupHeartbeat)
@@ -57,12 +61,13 @@ func (s *server) sendBackup(conn *connection) error {
 		case <-heartbeat.C:
 			// A snapshot may take long, but the wait for a leader has the limit of other commands.
 			switch health := s.node.Health(); {
-			case hasBegun:
+			case hasBegun, isRescue:
 			case metrics.CanServe(health), errors.Is(health, raft.ErrBehind), errors.Is(health, raft.ErrApplyStalled),
 				errors.Is(health, raft.ErrStorage), errors.Is(health, raft.ErrOverloaded):
 				healthy = time.Now()
 			case time.Since(healthy) > timeout:
-				return fmt.Errorf("for %v this server could not confirm that it has every acknowledged write: %w", timeout, health)
+				return fmt.Errorf("for %v this server could not confirm that it has every acknowledged write "+
+					"(pontoon-kv rescue saves what it has): %w", timeout, s.health())
 			}
 		}
 		conn.send(bulk(chunk))

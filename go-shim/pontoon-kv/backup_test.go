@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -140,6 +141,16 @@ func TestBackupCommand(t *testing.T) {
 		}
 	}
 	fails(path, "exists")
+
+	redirected, err := os.Create(c.path("redirected", 0))
+	c.must(errors.Join(err, redirected.Chmod(0o644)))
+	defer redirected.Close()
+	command := exec.Command(os.Args[0], "backup", p.clients, "-")
+	command.Env, command.Stdout = append(os.Environ(), "PONTOON_KV_SERVER=1"), redirected
+	c.must(command.Run())
+	if info, err := redirected.Stat(); err != nil || info.Mode().Perm() != 0o600 || info.Size() < int64(len(large)) {
+		t.Errorf("the backup on standard output is not complete and private: %v, %v", info, err)
+	}
 
 	// A server without a majority cannot know that it has every acknowledged write.
 	killAll(c.all[1:])

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v2"
+	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 )
 
@@ -342,10 +344,15 @@ func TestStatefulSetLosesNothing(t *testing.T) {
 			for lost := range podsMax {
 				killAll(s.pods)
 				s.pods = nil
-				s.must(os.RemoveAll(s.path("volume", lost)))
+				id, err := datadir.Dir(s.path("volume", lost)).ID()
+				s.must(errors.Join(err, os.RemoveAll(s.path("volume", lost))))
 				if s.scale(podsMax); lost == 0 {
 					initialize("init", "already initialized")
 				}
+				s.until("the lost member is removed", func() bool {
+					_, err := s.tool((lost+1)%podsMax, "send", "RAFT", "REMOVE", fmt.Sprint(id))
+					return err == nil
+				})
 				s.settle()
 			}
 			for n := podsMax - 1; n >= 0; n-- { // a rolling update

@@ -19,13 +19,14 @@ pontoon-kv certificates DIR a b c   writes a directory with certificates for eac
 pontoon-kv send HOST:PORT COMMAND…  sends a command, such as RAFT MEMBERS, and prints the reply
 pontoon-kv snapshot HOST:PORT       makes a running server take a snapshot
 pontoon-kv backup HOST:PORT FILE    writes a backup of a running cluster
+pontoon-kv rescue HOST:PORT FILE    writes one server's memory as a backup, which may lack writes
 pontoon-kv restore FILE DIR         starts a new cluster from a backup
 pontoon-kv check DIR|FILE           verifies the directory of a stopped server, or a backup
 pontoon-kv recover DIR              makes a stopped server the only member of a new cluster
 pontoon-kv demo DIR                 three servers on this machine
 
-HOST:PORT is a server's -clients address. init, send, snapshot and backup take -password-file
-and -clients-ca before it.
+HOST:PORT is a server's -clients address. init, send, snapshot, backup and rescue take
+-password-file and -clients-ca before it.
 FILE may be - for standard input or output.
 
 `
@@ -36,6 +37,7 @@ var programCommands = map[string]func(args []string) error{
 	"send":         sendCommand,
 	"snapshot":     snapshotCommand,
 	"backup":       backupCommand,
+	"rescue":       rescueCommand,
 	"restore":      restoreCommand,
 	"recover":      recoverCommand,
 	"check":        withPath("check", "DIR|FILE", checkPath),

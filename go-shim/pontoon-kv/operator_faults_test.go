@@ -15,12 +15,26 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// wipe empties a server's directory, and starts it with its usual command line.
+// wipe empties a server's directory, starts it with its usual command line, and removes the lost member.
 func (f *fire) wipe(p *process) {
 	f.settle() // as docs/recover.md demands before each replaced disk
 	p.kill()
+	lost := f.serverID(p)
 	f.must(os.RemoveAll(p.folder))
 	f.start(p)
+	f.removeLost(lost, f.members)
+}
+
+// unmount starts a server without its volume, and later with it.
+func (f *fire) unmount(p *process) {
+	f.settle()
+	p.kill()
+	f.onDirectory(p, f.TempDir(), func() {
+		f.until(fmt.Sprintf("server %d waits for its volume", p.id), func() bool {
+			_, err := f.query(p, "RAFT", "MEMBERS")
+			return strings.Contains(fmt.Sprint(err), "RAFT REMOVE "+p.proxy.address)
+		})
+	})
 }
 
 // wipeBesideStale leaves the latest writes on a bare majority, wipes one server of it, and stops the
@@ -33,10 +47,12 @@ func (f *fire) wipeBesideStale(*process) {
 	f.expect(current[0], "SET progress 1", "+OK")
 	f.rest(200, 500)
 	killAll(current)
+	lost := f.serverID(current[0])
 	f.must(os.RemoveAll(current[0].folder))
 	f.startAll(append(slices.Clone(stale), current[0]))
 	f.rest(3000, 4500) // longer than an election
 	f.startAll(current[1:])
+	f.removeLost(lost, f.members)
 }
 
 // onDirectory runs a stopped server on another directory while during runs, and then on its own again.
@@ -83,7 +99,7 @@ func (f *fire) backUp(p *process, operations int) []byte {
 	f.settle()
 	var backup bytes.Buffer
 	call := f.load.now()
-	_, err := fetchBackup(context.Background(), p.clients, access{}, &backup)
+	_, err := fetchBackup(context.Background(), "backup", p.clients, access{}, &backup)
 	end := f.load.now()
 	f.must(err)
 	f.load.recordState(f.databaseIn(bytes.NewReader(backup.Bytes())), operations, call, end)
@@ -99,7 +115,7 @@ func (c *cluster) databaseIn(backup io.Reader) *database {
 }
 
 // restore replaces the cluster by one from a backup, at the same addresses. The old servers
-// run on until each is replaced, so the clients pause: two clusters are not one database.
+// run on until each is replaced. The clients pause, because their writes after the backup would be lost.
 func (f *fire) restore(first *process) {
 	f.settle()
 	f.load.gate.Lock()

@@ -41,7 +41,7 @@ func (c *cluster) settled(p *process) {
 	c.expect(p, "INFO", fmt.Sprintf("pontoon_id:%d\r\n", c.serverID(p)), "untrusted:\r\n")
 }
 
-func TestRecoveredServerIsASeparateCluster(t *testing.T) {
+func TestRecoveredServerWaitsBesideItsOldCluster(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	first, third := c.all[0], c.all[2]
@@ -54,8 +54,13 @@ func TestRecoveredServerIsASeparateCluster(t *testing.T) {
 	third.kill()
 	c.must(recoverCommand([]string{third.folder}))
 	c.start(third)
-	c.expect(third, "INFO", fmt.Sprintf("pontoon_id:%d\r\n", id), "role:leader")
-	c.expect(third, "SET paid twice", "+OK")
+	c.until("the recovered server says why it rejects writes", func() bool {
+		_, err := c.query(third, "SET", "paid", "twice")
+		if err == nil {
+			t.Fatal("the recovered server has acknowledged a write")
+		}
+		return strings.Contains(err.Error(), "which has a leader and may have later writes")
+	})
 	c.expect(first, "GET paid", "yes")
 	c.until("the old leader reports the new cluster", func() bool {
 		return strings.Contains(c.output(first)+c.output(c.all[1]), fmt.Sprintf("but server %d replies from storage", id))

@@ -26,6 +26,8 @@ func TestCommandLineMistakesAreNamed(t *testing.T) {
 	defer busy.Close()
 	data, empty := filepath.Join(dir, "data"), filepath.Join(dir, "empty")
 	os.WriteFile(empty, []byte("\ufeff\r\n"), 0o600)
+	long := filepath.Join(dir, "long")
+	os.WriteFile(long, []byte(strings.Repeat("p", passwordMax+1)), 0o600)
 	bare := fmt.Sprintf("-data %s -listen %s -clients %s", data, listen, clients)
 	server := bare + " -insecure -peers " + listen
 	for args, want := range map[string]string{
@@ -56,6 +58,8 @@ func TestCommandLineMistakesAreNamed(t *testing.T) {
 		server + " -max-memory 0.75":                  "give a size with a unit",
 		server + " -data=~/data":                      "not expanded",
 		server + " -password-file " + empty:           "is empty",
+		server + " -password-file " + long:            "the limit is 16000",
+		server + strings.Repeat(","+listen, 1024):     "at most 1024 servers",
 		server + " -clients-ca " + empty:              "no complete PEM block",
 		server + " -listen " + busy.Addr().String():   "in use",
 		server + " -clients " + busy.Addr().String():  "in use",
@@ -256,4 +260,17 @@ func TestFlagErrorIsNotFollowedByTheUsage(t *testing.T) {
 	if output, err := run(os.Args[0], nil, "-h"); err != nil || !strings.Contains(output, "-read-lease") {
 		t.Errorf("-h: %v\n%s", err, output)
 	}
+}
+
+func TestLongestPasswordFitsIntoHello(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	p, password := c.all[0], strings.Repeat("p", passwordMax)
+	p.kill()
+	c.must(os.WriteFile(c.path("password", 0), []byte(password), 0o600))
+	c.start(p, "-password-file", c.path("password", 0))
+	c.until("HELLO succeeds", func() bool {
+		_, err := c.query(p, "HELLO", "2", "AUTH", "default", password, "SETNAME", strings.Repeat("n", 200))
+		return err == nil
+	})
 }

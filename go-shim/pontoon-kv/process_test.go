@@ -55,6 +55,7 @@ var operatorFaults = []fault{
 		f.start(p)
 	}},
 	{"wiped", (*fire).wipe},
+	{"unmounted", (*fire).unmount},
 	{"wiped beside stale", (*fire).wipeBesideStale},
 	{"swapped directory", (*fire).swapDirectory},
 	{"foreign directory", (*fire).foreignDirectory},

@@ -15,7 +15,6 @@ import (
 	"pontoon.dev/go-shim/internal/datadir"
 )
 
-// Each copy has the peers of its original, and only other ports.
 func TestCopyNeverNamesItsOriginal(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
@@ -30,14 +29,14 @@ func TestCopyNeverNamesItsOriginal(t *testing.T) {
 	for _, command := range [][]string{{"recover", recovered.folder}, {"restore", backup, restored.folder}} {
 		if output, err := run(os.Args[0], nil, command...); err != nil {
 			t.Fatal(output)
-		} else if !strings.Contains(output, "Keep their old directories") {
+		} else if !strings.Contains(output, "Keep their old files") {
 			t.Errorf("the advice can erase the last copy of a write: %s", output)
 		}
 	}
 	c.start(original)
 	for _, p := range []*process{recovered, restored} {
-		p.flags = original.flags
-		c.start(p, "-address", p.address())
+		c.listPeers([]*process{p})
+		c.start(p)
 		c.until("the copy names itself", func() bool {
 			nodes, _ := c.query(p, "CLUSTER", "NODES")
 			if strings.Contains(nodes, original.clients) || strings.Contains(nodes, c.all[0].clients) {
@@ -63,6 +62,7 @@ func TestRemovedServerRecovers(t *testing.T) {
 	c.expect(second, "RAFT REMOVE "+second.proxy.address, "+OK")
 	killAll(c.all)
 	c.must(recoverCommand([]string{second.folder}))
+	c.listPeers([]*process{second})
 	c.start(second)
 	c.expect(second, "GETSET paid twice", "yes")
 	c.expect(second, "CLUSTER NODES", second.clients+"@0 myself,master")

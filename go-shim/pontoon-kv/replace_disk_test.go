@@ -1,13 +1,31 @@
 package main
 
 import (
+	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 )
 
 // These tests follow the manual's steps for a lost disk.
 
-func TestEmptyDirectoryReplacesAMemberUnderANewID(t *testing.T) {
+// removeLost removes a member through any of the servers, unless it is gone already.
+func (c *cluster) removeLost(id uint64, servers []*process) {
+	c.Helper()
+	c.until(fmt.Sprintf("server %d is removed", id), func() bool {
+		return slices.ContainsFunc(servers, func(p *process) bool {
+			reply, _ := c.query(p, "RAFT", "REMOVE", fmt.Sprint(id))
+			members, err := c.query(p, "RAFT", "MEMBERS")
+			return reply == "OK" || err == nil && strings.Contains(members, " leader ") && !strings.Contains(members, fmt.Sprintf(" %d", id))
+		})
+	})
+}
+
+func TestEmptyDirectoryWaitsForOneCommandAndJoinsUnderANewID(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	first, lost := c.all[0], c.all[1]
@@ -16,7 +34,15 @@ func TestEmptyDirectoryReplacesAMemberUnderANewID(t *testing.T) {
 	lost.kill()
 
 	c.must(os.RemoveAll(lost.folder))
-	c.start(lost)
+	status := free(t)
+	c.start(lost, "-status", status)
+	advice := regexp.MustCompile("volume is mounted.*RAFT REMOVE " + regexp.QuoteMeta(lost.proxy.address))
+	c.until("/health and the log name the volume and the command", func() bool {
+		return advice.MatchString(get(status, "/health")) && advice.MatchString(c.output(lost))
+	})
+	if output, err := run(os.Args[0], nil, "send", first.clients, "RAFT", "REMOVE", lost.proxy.address); err != nil {
+		t.Fatal(output)
+	}
 	c.settleAll(c.all)
 	if c.serverID(lost) == before {
 		t.Errorf("the new disk has the ID %d again", before)
@@ -41,4 +67,60 @@ func TestRecoveryReplacesOneOfTwoDisks(t *testing.T) {
 
 	c.lead(lost)
 	c.expect(lost, "GET paid", "yes")
+}
+
+func TestRescueSavesTheOnlyCopyWhereABackupFails(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	p, path := c.all[0], c.path("backup", 0)
+	c.expect(p, "SET paid yes", "+OK")
+	c.must(os.RemoveAll(p.folder))
+	c.until("the loss is logged", func() bool { return strings.Contains(c.output(p), "files have vanished") })
+	if output, err := run(os.Args[0], nil, "backup", p.clients, path); err == nil || !strings.Contains(output, "pontoon-kv rescue") {
+		t.Fatalf("backup: %v\n%s", err, output)
+	}
+	index := "up to entry " + c.info(p)["applied_index"] + ","
+	if output, err := run(os.Args[0], nil, "rescue", p.clients, path); err != nil || !strings.Contains(output, index) {
+		t.Fatalf("rescue, want %q: %v\n%s", index, err, output)
+	}
+	p.kill()
+	c.must(restoreCommand([]string{path, p.folder}))
+	c.start(p)
+	c.expect(p, "GET paid", "yes")
+}
+
+// The test runs the command of "Move files aside" twice, with only the programs that rename.
+func TestFilesThatAreMovedAsideStayIntactAndOutOfTheWay(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/recover.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	block := regexp.MustCompile("(?s)\n## Move files aside\n.*?```sh\n(.*?)```").FindSubmatch(page)
+	c := newCluster(t, 1)
+	p, tools := c.all[0], t.TempDir()
+	for _, name := range []string{"mktemp", "mv"} {
+		c.must(os.Symlink(tool(t, name), filepath.Join(tools, name)))
+	}
+	c.expect(p, "SET paid yes", "+OK")
+	for range 2 {
+		p.kill()
+		shell := exec.Command("/bin/sh", "-ec", strings.ReplaceAll(string(block[1]), "/var/lib/kv", p.folder))
+		shell.Env = []string{"PATH=" + tools}
+		if output, err := shell.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, output)
+		}
+		c.must(restoreCommand([]string{backupFixture, p.folder}))
+		c.start(p)
+		c.expect(p, "SET later yes", "+OK")
+	}
+	moved, _ := filepath.Glob(filepath.Join(p.folder, ".old*"))
+	for _, dir := range moved {
+		if output, err := runCheck(dir); err != nil {
+			t.Errorf("%v\n%s", err, output)
+		}
+	}
+	if len(moved) != 2 {
+		t.Errorf("the old files are in %q", moved)
+	}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -104,8 +103,8 @@ func sendCommand(args []string) error {
 	if err != nil {
 		return err
 	}
-	if isRaft(args[1:], "BACKUP") {
-		return errors.New("RAFT BACKUP replies with a stream: use pontoon-kv backup")
+	if isRaft(args[1:], "BACKUP") || isRaft(args[1:], "RESCUE") {
+		return fmt.Errorf("that command replies with a stream: use pontoon-kv %s", strings.ToLower(args[2]))
 	}
 	return printReply(os.Stdout, args[0], a, args[1:])
 }

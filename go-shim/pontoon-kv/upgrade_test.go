@@ -30,6 +30,48 @@ func TestUpgradeFromTheLastRelease(t *testing.T) {
 	}
 }
 
+// TestUpgradeFromTheLastReleaseStopsHalfway loses disks in a cluster that has both releases, and restores it.
+func TestUpgradeFromTheLastReleaseStopsHalfway(t *testing.T) {
+	if os.Getenv("PONTOON_UPGRADE") == "" {
+		t.Skip("set PONTOON_UPGRADE=1, as make test-upgrade does")
+	}
+	release := buildLastRelease(t)
+	f := startFire(newClusterOf(t, 3, release), chooseSeed(t))
+	upgraded, old, other := f.members[0], f.members[1], f.members[2]
+	upgraded.kill()
+	upgraded.program = os.Args[0]
+	f.start(upgraded)
+	f.settle()
+
+	f.lead(upgraded) // it makes an empty server of the last release wait too
+	f.unmount(old)
+	f.wipe(old)
+	f.settle()
+
+	f.lead(old) // it still replaces a member without a command
+	upgraded.kill()
+	f.must(os.RemoveAll(upgraded.folder))
+	f.start(upgraded)
+
+	f.restore(upgraded)
+	f.restore(other)
+
+	// The last release has started this restored cluster. Its directory does not wait for the peers that are down.
+	backup := f.backUp(other, 2000)
+	f.finish()
+	killAll(f.members)
+	f.must(os.RemoveAll(old.folder))
+	if output, err := run(release, backup, "restore", "-", old.folder); err != nil {
+		t.Fatal(output)
+	}
+	f.start(old)
+	f.expect(old, "SET paid yes", "+OK")
+	old.kill()
+	old.program = os.Args[0]
+	f.start(old)
+	f.expect(old, "GETSET paid twice", "yes")
+}
+
 // buildLastRelease returns the path of pontoon-kv as built from the git history.
 func buildLastRelease(t *testing.T) string {
 	script := exec.Command("testdata/build-release.sh")

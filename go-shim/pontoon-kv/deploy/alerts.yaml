@@ -27,7 +27,8 @@ groups:
         for: 30s
         annotations:
           description: >-
-            The server cannot serve clients. /health has the reason.
+            The server cannot serve clients. /health has the reason. If its directory is empty, check its volume
+            before you remove its member.
       - alert: PontoonWarning
         expr: pontoon_raft_warning == 1
         for: 1m
@@ -51,7 +52,8 @@ groups:
         for: 1m
         annotations:
           description: >-
-            A member does not reply to the leader. The /health of the other servers does not show this.
+            A member does not reply to the leader. The /health of the other servers does not show this. If a
+            server runs at its address, that one may lack its volume.
       # A server without other members has no peer_active, and is taken to be alone on purpose. Raise the
       # duration if a rolling restart takes longer.
       - alert: PontoonNoSpareVoter

@@ -126,7 +126,7 @@ func joinFromSnapshot(m *machine) {
 func checkJoined(m *machine, c cut) {
 	if c.writes > writesInBackup {
 		m.kv("recover", mnt+"/1")
-		m.start(mnt, 1, 2)
+		m.startAll(mnt, 2) // the first server is empty there
 		m.expect(c.writes)
 	} else if exists(mnt + "/1/log/manifest") {
 		m.kv("check", mnt+"/1")
