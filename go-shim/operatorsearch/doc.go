@@ -85,19 +85,12 @@
 //     directories agree again. It may erase a write from the last directory that has it only if no
 //     directory had stored that the write was committed, or if a rolled-back majority has written another
 //     entry with the same index and term.
-//   - In a cluster of two voters, one may return to a disk that had been replaced while the other has
-//     lost its disk. The cluster then serves without the writes that no mounted directory has.
-//   - In a cluster of two voters, one may be empty and have a Bootstrap that lists only itself. It
-//     starts a new cluster unless the other voter reaches it before its first election. The old cluster
-//     then does not serve.
 //   - The only member of a cluster accepts any address for itself, with a warning if it does not reply
 //     there. It still serves, but other servers may be unable to join until the address is corrected.
 //   - A member need not catch up while its leader runs at an address that the operator has not reported.
 //     It cannot download a snapshot from there, and the cluster does not serve if its majority needs that member.
 //   - An empty server is rejected if its Bootstrap lists neither the initial members nor the current
 //     ones. It exits with ErrIdentity, or reports that error in Health.
-//   - If two clusters have a member with the same ID and address, an empty server there joins the
-//     cluster that reaches it first.
 //   - A request that fails with ErrNoMajority may already have added its new server as a learner.
 //
 // README.md lists the states that the operator avoids, and the unguarded plans that enter them.

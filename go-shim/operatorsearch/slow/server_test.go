@@ -111,7 +111,17 @@ func init() {
 			return w.until(func() bool { return w.hasVoters(leader, follower, bystander, newcomer) })
 		}),
 		single("cluster: replace a disk", newServers, follower, []uint64{leader, follower}, func(w *world) error {
+			lost := w.node(follower).State().ID
 			w.replaceDisk(follower)
+			err := w.retry(func() error {
+				if members, _ := w.node(bystander).Members(); !slices.ContainsFunc(members, func(m raft.Member) bool { return m.ID == lost }) {
+					return nil // an attempt that has failed had this effect
+				}
+				return w.server(bystander).Remove(w.ctx, address(follower))
+			})
+			if err != nil {
+				return err
+			}
 			return w.until(func() bool { return w.hasVoters(leader, follower, bystander) })
 		}),
 		single("cluster.Remove", newServers, follower, []uint64{leader}, func(w *world) error {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"slices"
 	"testing/synctest"
 
 	"pontoon.dev/go-shim/operatorsearch/internal/search"
@@ -81,12 +80,6 @@ func (w *world) checkApplied(s *server) {
 func (w *world) checkAcknowledged(c *cluster, leader *server) {
 	lost := missing(c.acknowledged, leader.writes())
 	if len(lost) == 0 || w.except("a rollback loses acknowledged writes", w.mayBeForked(c)) {
-		return
-	}
-	isStale := func(s *server) bool { return s.dir.cluster == c && s.dir.isStale }
-	if w.except("one of two voters has its replaced disk, and the other has lost its own",
-		len(voters(leader.members())) == 2 && slices.ContainsFunc(w.running(), isStale) && len(common(lost, c.kept)) == 0) {
-		c.acknowledged = missing(c.acknowledged, lost)
 		return
 	}
 	w.Violate(lastCopy, "a leader serves without acknowledged writes", "%v lacks %v", leader.host, lost)

@@ -12,7 +12,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing/synctest"
-	"time"
 
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
@@ -45,7 +44,6 @@ type directory struct {
 	isFounder bool        // it was recovered or restored
 	isDamaged bool        // the operator has deleted some of its files
 	isImage   bool        // it was rolled back, and has not caught up since
-	isStale   bool        // it was replaced and is mounted again, and has not caught up since
 	hasData   atomic.Bool // its log has a term
 	place                 // with package cluster
 
@@ -54,7 +52,6 @@ type directory struct {
 	commitIndex uint64
 	everSaved   map[position]string // the write in each entry that it has stored, or ""
 	applied     []string            // the writes that its server has applied
-	electedAt   time.Time           // when it first stored a term after that of Bootstrap
 	isRewritten bool                // it has applied two different histories
 	needsTrial  bool                // the members or the snapshot have changed since the last trial recovery
 }
@@ -112,9 +109,6 @@ func (d *directory) Save(change *raft.Change) error {
 		d.owner = d.user
 	}
 	d.needsTrial = d.needsTrial || change.Snapshot.Index > 0 || slices.ContainsFunc(change.Entries, func(e raft.LogEntry) bool { return e.Change })
-	if d.electedAt.IsZero() && change.Term > 1 {
-		d.electedAt = time.Now()
-	}
 	return d.mirror.Save(change)
 }
 

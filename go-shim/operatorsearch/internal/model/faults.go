@@ -3,7 +3,6 @@ package model
 import (
 	"slices"
 	"sync"
-	"time"
 )
 
 // faults are the present faults of the network.
@@ -13,8 +12,6 @@ type faults struct {
 
 	mu    sync.Mutex
 	links [hostCount + 1][hostCount + 1]linkFault
-	// By receiver and sender: the first request since the receiver started and the network was healed.
-	firstCalls [hostCount + 1][hostCount + 1]time.Time
 }
 
 type linkFault int
@@ -44,7 +41,6 @@ func (f *faults) clear() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	clear(f.links[:])
-	clear(f.firstCalls[:])
 	clear(f.isolated[:])
 	f.isLossy = false
 }

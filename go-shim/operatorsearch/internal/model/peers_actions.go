@@ -12,10 +12,12 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// actions returns the kinds of steps. The weights add up to 48.
+// actions returns the kinds of steps. The weights add up to 53.
 func (w *peersWorld) actions() []action {
 	return []action{
 		{"wipe", 6, false, w.wipe},
+		{"no-volume", 3, false, w.startWithoutVolume},
+		{"recover-each", 2, false, w.recoverEach},
 		{"add", 4, true, w.add},
 		{"remove", 5, true, w.remove},
 		{"old-disk", 3, false, w.mountOldDisk},
@@ -93,10 +95,7 @@ func (w *peersWorld) remove(s step) {
 	if at == nil || (at.host.isCopy() != h.isCopy() && !w.isUnguarded) {
 		return
 	}
-	for _, c := range w.clusters { // an empty server may join any of them meanwhile
-		c.removals, c.isUndisturbed = append(c.removals, h), c.isUndisturbed && !isForced
-		c.leaderLeaves = c.leaderLeaves || h.server != nil && h.server.isLeader()
-	}
+	w.noteRemoval(h, isForced)
 	c, id := at.dir.cluster, h.dir.owner
 	isRoutine := s.Hurry == 0 && w.isSettled && c != nil && w.isFaultless(c) && len(c.members) > 1 && hasID(c.members, id) && hasID(c.members, at.id) && h.dir.cluster == c
 	isRoutine = isRoutine && !slices.Equal(voters(c.members), []uint64{id}) // replicas cannot remain alone
@@ -121,6 +120,29 @@ func (w *peersWorld) remove(s step) {
 		}
 		return err
 	})
+}
+
+func (w *peersWorld) noteRemoval(h *host, isForced bool) {
+	w.mayBeRemoved[h] = true
+	for _, c := range w.clusters { // an empty server may join any of them meanwhile
+		c.removals, c.isUndisturbed = append(c.removals, h), c.isUndisturbed && !isForced
+		c.leaderLeaves = c.leaderLeaves || h.server != nil && h.server.isLeader()
+	}
+}
+
+// removeLost sends the command for a disk that the operator has just replaced, to a server that lists its member.
+func (w *peersWorld) removeLost(h *host) {
+	lost := h.removed
+	at := slices.IndexFunc(w.running(), func(s *server) bool {
+		return s.host != h && s.dir.cluster == lost.cluster && hasID(s.members(), lost.owner)
+	})
+	if at < 0 {
+		return
+	}
+	server, address := w.running()[at], h.spell(lost.spelling)
+	w.noteRemoval(h, false)
+	w.Note("at %v, remove the lost member %s", server.host, address)
+	w.request(func(ctx context.Context) error { return w.library.remove(server.peer, ctx, address) })
 }
 
 func (w *peersWorld) transfer(s step) {
@@ -209,8 +231,7 @@ func (w *peersWorld) initialize(s step) {
 // canKnowCluster reports whether a host or one of its peers has a directory with data, or a server reaches
 // it that has it as a member, or has had time to find it on its list.
 func (w *peersWorld) canKnowCluster(h *host) bool {
-	hasData := func(h *host) bool { return h.dir != nil && h.dir.hasData.Load() }
-	return hasData(h) || slices.ContainsFunc(h.peers, hasData) || w.isCalm() && slices.ContainsFunc(w.running(), func(s *server) bool {
+	return h.hasData() || slices.ContainsFunc(h.peers, (*host).hasData) || w.isCalm() && slices.ContainsFunc(w.running(), func(s *server) bool {
 		return s.node.Err() == nil && !errors.Is(s.peer.Health(), peers.ErrRemoved) && slices.ContainsFunc(s.members(), func(m raft.Member) bool {
 			return m.Address != "" && w.hostAt(m.Address) == h || m.ID == s.id && w.isSettled && slices.Contains(s.host.peers, h)
 		})

@@ -41,11 +41,24 @@ func (w *peersWorld) newDisk() *directory {
 func (w *peersWorld) replaceDisk(h *host, dir *directory) {
 	h.removed = h.dir
 	w.mount(h, dir)
+	for _, held := range w.held {
+		delete(held.obstacles, h)
+	}
 }
 
-// wipe replaces the disk of one server, of two, or of all listed ones. One variant restarts all servers.
+// wipe replaces disks as the manual says.
 func (w *peersWorld) wipe(s step) {
-	hosts := []*host{w.pickHost(s.Who)}
+	for _, h := range w.startOnEmptyDisks(s) {
+		w.removeLost(h)
+	}
+}
+
+// startWithoutVolume is wipe without a command. The step old-disk mounts the volume.
+func (w *peersWorld) startWithoutVolume(s step) { w.startOnEmptyDisks(s) }
+
+// startOnEmptyDisks starts one server, two, or all listed ones on empty disks. One variant restarts all servers.
+func (w *peersWorld) startOnEmptyDisks(s step) (hosts []*host) {
+	hosts = []*host{w.pickHost(s.Who)}
 	if s.How == 6 {
 		hosts = slices.Compact(append(hosts, w.pickHost(s.Who+1+s.Which)))
 	} else if s.How == 7 && s.Which >= 8 {
@@ -59,6 +72,7 @@ func (w *peersWorld) wipe(s step) {
 	if s.How == 5 {
 		w.restartAll(s)
 	}
+	return hosts
 }
 
 // respell replaces a disk, and starts its server with the other spelling of its address.
@@ -68,6 +82,7 @@ func (w *peersWorld) respell(s step) {
 	w.Note("give %v an empty disk, and start it as %s", h, h.spell(dir.spelling))
 	w.replaceDisk(h, dir)
 	w.start(h)
+	w.removeLost(h)
 }
 
 // mountOldDisk starts a server on the disk that was replaced.
@@ -233,7 +248,7 @@ func (w *peersWorld) recover(s step) {
 			w.replaceDisk(other, w.newDisk())
 		}
 	}
-	w.derive(to, writes)
+	w.deriveHeld(to, writes)
 	for _, other := range w.site(to) {
 		w.start(other)
 	}

@@ -2,7 +2,9 @@ package model
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	peers "pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/raft"
@@ -11,6 +13,7 @@ import (
 // checkServer checks that a server has no member of another cluster, and no replica as a voter.
 func (w *peersWorld) checkServer(s *server) {
 	w.checkReplicas(s)
+	w.checkHeld(s)
 	for _, m := range s.members() {
 		isForeign := func(d *directory) bool { return d.owner == m.ID && d.cluster != nil && d.cluster != s.dir.cluster }
 		isOwn := func(d *directory) bool { return d.owner == m.ID && d.cluster == s.dir.cluster }
@@ -30,12 +33,15 @@ func (w *peersWorld) hasRival(h *host) bool {
 
 func (w *peersWorld) expectsIdentityError(s *server) bool { return w.hasRival(s.host) }
 
-func (w *peersWorld) excuses(c *cluster, _ violation) bool {
+func (w *peersWorld) excuses(c *cluster) bool {
 	_, isStillDue := w.dutyToServe(c)
 	return w.except("servers exit because of another cluster", w.hasRival(c.home) && !isStillDue)
 }
 
 func (w *peersWorld) dutyToServe(c *cluster) (violation, bool) {
+	if w.except("a new cluster waits for its peers", w.mayWait(c)) {
+		return violation{}, false
+	}
 	if c.isUndisturbed && !w.except("the leader leaves, and a link between the others is broken", c.leaderLeaves && !w.isCalm()) {
 		return violation{noWorse, "a request ends the service"}, true
 	}
@@ -111,6 +117,11 @@ func (w *peersWorld) observe(c *cluster, write string) {
 	if write == "" {
 		return
 	}
+	for _, m := range c.members {
+		if !m.Learner && !hasID(c.next, m.ID) && !w.mayBeRemoved[w.hostAt(m.Address)] {
+			w.Violate(lastCopy, "a voter is removed without a command", "%v", m)
+		}
+	}
 	c.members, c.removals = c.next, nil
 	for _, d := range w.directories {
 		if d.host != nil && (d.cluster == c || d.cluster == nil && !w.hasRival(d.host)) {
@@ -121,10 +132,17 @@ func (w *peersWorld) observe(c *cluster, write string) {
 
 func (s *server) isVoter(m raft.Member) bool { return m.ID == s.dir.owner && !m.Learner }
 
-// hasPlace reports whether a server is the one healthy member at its socket and has all writes, or knows that it was removed.
+// hasPlace reports whether a server is the one healthy member at its socket and has all writes, knows that it was
+// removed, or names the member for whose removal it waits.
 func (w *peersWorld) hasPlace(s *server, c *cluster, members []raft.Member) bool {
 	health := s.health()
 	here := slices.DeleteFunc(slices.Clone(members), func(m raft.Member) bool { return w.hostAt(m.Address) != s.host })
+	isAwaited := func(m raft.Member) bool {
+		return m.ID != s.id && strings.Contains(fmt.Sprint(health), "RAFT REMOVE "+m.Address)
+	}
+	if slices.ContainsFunc(here, isAwaited) {
+		return true
+	}
 	if !hasID(here, s.id) {
 		return errors.Is(health, peers.ErrRemoved) || s.node.Err() != nil
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	peers "pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/operatorsearch/internal/search"
 	"pontoon.dev/go-shim/raft"
 )
@@ -61,6 +62,15 @@ func TestPeersChecksFindPlantedFaults(t *testing.T) {
 		{"misplaced directory that is emptied", search.Violation(separateCopy, "a directory is used at another address"),
 			"1 init bound formatted files 0; misplace 0 0 0 0", func(l *peersLibrary) {
 				l.open = startOver(func(err error) bool { return errors.Is(err, peers.ErrWrongAddress) })
+			}},
+		{"recovered server that ignores its peers", search.Violation(oneCluster, "a recovered or restored server starts beside a peer with data"),
+			"2 init bound formatted files 0; recover-each 0 0 0 0", func(l *peersLibrary) {
+				l.open = func(config peers.Config, fsm raft.Saver) (*peers.Server, error) {
+					if info, _ := datadir.Dir(config.Dir).Inspect(); info.IsNewCluster {
+						config.Peers = nil
+					}
+					return peers.Open(config, fsm)
+				}
 			}},
 		{"init that ignores silent peers", search.Violation(oneCluster, "init ignores a cluster"),
 			"2 init bound formatted files 0; kill 1 0 0 1; wipe 0 0 0 0; init 0 0 0 0", func(l *peersLibrary) {

@@ -207,7 +207,6 @@ func (w *raftWorld) start(h *host) {
 	s.health = func() error { return w.library.health(s.node) }
 	h.server, s.shutdown, s.release = s, s.node.Shutdown, func() { w.network.Attach(h.number, nil) }
 	w.network.Attach(h.number, s.node)
-	w.faults.forgetCalls(h)
 }
 
 // checkFiles checks what a directory with deleted files has loaded, before and after its node starts.

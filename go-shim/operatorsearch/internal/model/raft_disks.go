@@ -111,7 +111,7 @@ func (w *raftWorld) mountWrongDisk(s step) {
 	case h.removed != nil:
 		w.Note("mount the replaced disk of %v again", h)
 		old := h.removed
-		h.removed, old.isStale = h.dir, true
+		h.removed = h.dir
 		if c := cmp.Or(old.cluster, h.dir.cluster); c != nil {
 			c.hadOldDisk = true
 		}

@@ -1,7 +1,6 @@
 package model
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -26,40 +25,8 @@ func (w *raftWorld) noteStart(h *host) {
 	}
 }
 
-var newDiskOfTwo = violation{procedures, "two voters do not survive a new disk"}
-
-func (w *raftWorld) excuses(c *cluster, duty violation) bool {
-	return w.except("one of two voters bootstraps alone before the other reaches it", duty == newDiskOfTwo && w.hasBootstrappedAlone(c)) ||
-		w.except("voters need a snapshot from a leader that is not at its address", w.awaitsMovedLeader(c)) ||
-		w.except("an empty server joins another cluster that names it too", duty == newDiskOfTwo && w.hasJoinedRival(c))
-}
-
-// hasBootstrappedAlone reports whether a voter whose Bootstrap names only itself has started a new
-// cluster before a request of another voter arrived.
-func (w *raftWorld) hasBootstrappedAlone(c *cluster) bool {
-	return slices.ContainsFunc(w.running(), func(s *server) bool {
-		ids := voters(c.members)
-		if !slices.Contains(ids, s.id) || !slices.Equal(voters(s.host.bootstrap), []uint64{s.id}) || s.dir.cluster == nil || s.dir.cluster == c {
-			return false
-		}
-		s.dir.mu.Lock()
-		decidedAt := s.dir.electedAt.Add(-25 * saveDelay) // allows for the link and a slow disk
-		s.dir.mu.Unlock()
-		return !slices.ContainsFunc(ids, func(id uint64) bool {
-			other := w.goodServer(c, id)
-			return other != nil && w.faults.calledBefore(other.host, s.host, decidedAt)
-		})
-	})
-}
-
-// hasJoinedRival reports whether a member is now in another cluster of several servers, which
-// names the same ID at the same address.
-func (w *raftWorld) hasJoinedRival(c *cluster) bool {
-	return slices.ContainsFunc(w.running(), func(s *server) bool {
-		rival := s.dir.cluster
-		isNamed := func(m raft.Member) bool { return m.ID == s.id && m.Address == s.host.address }
-		return rival != nil && rival != c && len(rival.members) > 1 && slices.ContainsFunc(rival.members, isNamed) && slices.ContainsFunc(c.members, isNamed)
-	})
+func (w *raftWorld) excuses(c *cluster) bool {
+	return w.except("voters need a snapshot from a leader that is not at its address", w.awaitsMovedLeader(c))
 }
 
 // awaitsMovedLeader reports whether a voter needs a snapshot from a leader that it cannot call, because
@@ -92,9 +59,6 @@ func (w *raftWorld) dutyToServe(c *cluster) (violation, bool) {
 	var good []*server
 	for _, id := range voters(c.members) {
 		good = append(good, w.goodServer(c, id))
-	}
-	if len(good) == 2 && !c.isChanging && w.allRun(c) && cmp.Or(good...) != nil {
-		return newDiskOfTwo, true
 	}
 	if !w.hasMajority(good) {
 		return violation{}, false
@@ -174,7 +138,7 @@ func (w *raftWorld) observe(c *cluster, write string) {
 		c.serving = append(c.serving, s.id)
 		here := placement{s.host.number, s.dir}
 		if (c.members[at].Address == s.host.address || before[s.id] == here) && !slices.Contains(s.node.Identity().Untrusted, s.id) {
-			c.good[s.id], s.dir.isStale, s.dir.isImage = here, false, false
+			c.good[s.id], s.dir.isImage = here, false
 		}
 	}
 	w.endRollbacks(c)

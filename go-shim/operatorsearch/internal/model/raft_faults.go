@@ -14,25 +14,7 @@ func (f *faults) allows(from, to uint64, _ []byte) bool {
 	if fault == delayed {
 		time.Sleep(4 * electionTimeout)
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if first := &f.firstCalls[to][from]; first.IsZero() && fault == working {
-		*first = time.Now()
-	}
 	return fault != firewalled
-}
-
-func (f *faults) calledBefore(from, to *host, limit time.Time) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	first := f.firstCalls[to.number][from.number]
-	return !first.IsZero() && first.Before(limit)
-}
-
-func (f *faults) forgetCalls(to *host) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	clear(f.firstCalls[to.number][:])
 }
 
 func (w *raftWorld) heal() {

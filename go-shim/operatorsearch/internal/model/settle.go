@@ -65,7 +65,7 @@ func (w *world) awaitWrites(duties map[*cluster]violation, lags func(*server, ma
 		w.Violate(procedures, "a server does not catch up", "%v: %s", late.host, w.describeServers())
 	}
 	for c, duty := range duties {
-		if written[c] == "" && !w.driver.excuses(c, duty) {
+		if written[c] == "" && !w.driver.excuses(c) {
 			w.Violate(duty.property, duty.kind, "%s", w.describeServers())
 		}
 	}

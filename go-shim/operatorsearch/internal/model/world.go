@@ -52,7 +52,7 @@ type driver interface {
 	// dutyToServe returns the violation that it would be if the cluster did not serve now.
 	dutyToServe(c *cluster) (violation, bool)
 	// excuses reports whether an exception applies to a cluster that has not met that duty.
-	excuses(c *cluster, duty violation) bool
+	excuses(c *cluster) bool
 	// await calls world.awaitWrites, and returns the write that each cluster has acknowledged.
 	await(duties map[*cluster]violation) map[*cluster]string
 	// observe updates the model of a cluster that has acknowledged this write, or none if it is empty.
