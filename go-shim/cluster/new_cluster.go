@@ -12,19 +12,22 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// heldLog is the log of a restored or recovered directory that has not started its cluster. It stores nothing until the
-// hold ends. The server therefore cannot vote for itself, and is held again after a crash. See README.md.
+// heldLog is the log of a restored or recovered directory that has not started its cluster. It stores no vote, term or
+// snapshot until the hold ends. The server therefore cannot lead, and is held again after a crash. See README.md.
 type heldLog struct {
 	raft.Storage
+	term      uint64        // of the recovery
 	ended     chan struct{} // closed after isAllowed is set
 	isAllowed bool
 }
 
 // Save implements raft.Storage.
 func (h *heldLog) Save(change *raft.Change) error {
-	<-h.ended
-	if !h.isAllowed {
-		return raft.ErrClosed
+	if change.HasVote || change.Term != h.term || change.Snapshot.Index > 0 {
+		<-h.ended
+		if !h.isAllowed {
+			return raft.ErrClosed
+		}
 	}
 	return h.Storage.Save(change)
 }
@@ -48,7 +51,8 @@ func (s *Server) isHeld() bool {
 var errHeld = fmt.Errorf("%w: this directory was restored or recovered, and starts its cluster when every peer replies and is empty",
 	raft.ErrNoLeader)
 
-// awaitNewCluster holds the server until it may start its cluster, or stops.
+// awaitNewCluster holds the server until it may start its cluster, or stops. The node gets no requests meanwhile, so
+// an old leader finds its member silent, and sends an invitation.
 func (s *Server) awaitNewCluster(log *findingLog) {
 	defer close(s.hold.ended)
 	resume := hook.PauseTimer(s.Node) // the node would report its held vote as a stalled disk
@@ -62,6 +66,7 @@ func (s *Server) awaitNewCluster(log *findingLog) {
 		if finding == nil && hasListened {
 			s.hold.isAllowed = true
 			s.nodeConfig.Logger.Info("cluster: every peer is empty, so this directory starts a new cluster", "address", s.config.Address)
+			s.network.Serve(s.Node)
 			resume()
 			return
 		}

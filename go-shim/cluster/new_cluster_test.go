@@ -5,6 +5,7 @@ package cluster_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -137,6 +139,9 @@ func TestHeldServerLogsOnlyItsReasonAndStopsPromptly(t *testing.T) {
 		s.startSlowly("a")
 		s.expectHeld("a", "c:7001 does not reply")
 		s.expectRescue("a")
+		if health := s.servers["a"].Node.Health(); errors.Is(health, raft.ErrDiskHangs) { // the metrics would show a slow disk
+			s.Errorf("the node reports %v", health)
+		}
 		began := time.Now()
 		s.must(s.servers["a"].Close())
 		if took := time.Since(began); took > 100*time.Millisecond {
@@ -263,5 +268,23 @@ func TestBackupEndsWhenItsServerLosesItsLog(t *testing.T) {
 		if took := time.Since(began); took > 10*time.Second {
 			s.Errorf("Backup took %v", took)
 		}
+	})
+}
+
+// A timer can fire before Open has paused it, so the hold must not depend on the pause.
+func TestHeldServerWhoseTimerRunsStoresNoVote(t *testing.T) {
+	pause := hook.PauseTimer
+	defer func() { hook.PauseTimer = pause }()
+	hook.PauseTimer = func(any) func() { return func() {} }
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		s.restoreOn("a")
+		s.startSlowly("a")
+		s.expectHeld("a", "b:7001 does not reply")
+		s.cutPower("a")
+		s.startSlowly("a")
+		s.expectHeld("a", "b:7001 does not reply")
+		s.start("bc")
+		s.settle("abc")
 	})
 }

@@ -47,7 +47,6 @@ func TestRecoveredServerWaitsBesideItsOldCluster(t *testing.T) {
 	first, third := c.all[0], c.all[2]
 	c.expect(first, "SET paid yes", "+OK")
 	c.settled(third)
-	id := c.serverID(third)
 	if err := recoverCommand([]string{third.folder}); err == nil {
 		t.Error("the directory of a running server was recovered")
 	}
@@ -62,7 +61,4 @@ func TestRecoveredServerWaitsBesideItsOldCluster(t *testing.T) {
 		return strings.Contains(err.Error(), "which has a leader and may have later writes")
 	})
 	c.expect(first, "GET paid", "yes")
-	c.until("the old leader reports the new cluster", func() bool {
-		return strings.Contains(c.output(first)+c.output(c.all[1]), fmt.Sprintf("but server %d replies from storage", id))
-	})
 }
