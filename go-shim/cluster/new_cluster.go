@@ -107,7 +107,8 @@ func obstacleOf(peer status) string {
 	case errors.Is(peer.err, hook.ErrOtherProtocol):
 		return peer.String() + ": correct the peers"
 	case peer.err != nil:
-		return peer.String() + ": start it with an empty directory. If it is gone for good, restart every server without it in the peers"
+		return peer.String() + ": move any files of it aside, and start it empty. " +
+			"If it is gone for good, restart every server without it in the peers"
 	case peer.IsHeld:
 		return peer.String() + ": keep only one such directory, move the other's files aside, and start that server empty"
 	case peer.Leader != "":
