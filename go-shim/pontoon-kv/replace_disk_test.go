@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -114,9 +115,9 @@ func TestFilesThatAreMovedAsideStayIntactAndOutOfTheWay(t *testing.T) {
 		c.start(p)
 		c.expect(p, "SET later yes", "+OK")
 	}
-	moved, _ := filepath.Glob(filepath.Join(p.folder, ".old*"))
+	moved, _ := fs.Glob(os.DirFS(p.folder), ".old*")
 	for _, dir := range moved {
-		if output, err := runCheck(dir); err != nil {
+		if output, err := runCheck(filepath.Join(p.folder, dir)); err != nil {
 			t.Errorf("%v\n%s", err, output)
 		}
 	}

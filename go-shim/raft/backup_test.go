@@ -145,9 +145,3 @@ func TestFailedBackupIsIncomplete(t *testing.T) {
 		fails("corrupt snapshot", raft.ErrCorrupt, accept)
 	})
 }
-
-func init() {
-	callsWithContext["Rescue"] = func(ctx context.Context, c *userCluster, _ uint64) error {
-		return second(c.leader.Rescue(ctx, io.Discard))
-	}
-}

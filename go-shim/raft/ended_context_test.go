@@ -28,6 +28,9 @@ var callsWithContext = map[string]func(ctx context.Context, c *userCluster, foll
 	},
 	"Read":         func(ctx context.Context, c *userCluster, _ uint64) error { return c.follower.Read(ctx) },
 	"TakeSnapshot": func(ctx context.Context, c *userCluster, _ uint64) error { return second(c.leader.TakeSnapshot(ctx)) },
+	"Rescue": func(ctx context.Context, c *userCluster, _ uint64) error {
+		return second(c.leader.Rescue(ctx, io.Discard))
+	},
 	"Backup": func(ctx context.Context, c *userCluster, _ uint64) error {
 		return second(c.leader.Backup(ctx, io.Discard))
 	},

@@ -9,7 +9,7 @@ import (
 	"pontoon.dev/go-shim/internal/snapdir"
 )
 
-// rescue is a snapshot for Backup on a server whose log or snapshot directory has vanished. Its file has no name,
+// rescue is a snapshot for Rescue, or for Backup on a server whose snapshot directory has vanished. Its file has no name,
 // so it changes no directory. Concurrent backups share it, and the last one closes it. mu guards the fields.
 type rescue struct {
 	users  int

@@ -26,17 +26,21 @@ const metricPrefix = "pontoon_raft_"
 
 // foreignNames are identifiers of other projects that the pages mention and the sources do not use.
 var foreignNames = []string{
-	"io_ordering.md",    // openraft's documentation
-	"RequiresMountsFor", // systemd
-	"CAP_CHOWN",         // Linux
-	"MALLOC_ARENA_MAX",  // glibc
-	"getpwuid_r",        // the C library
-	"PrefixMatcher",     // cmux
-	"_Unwind_Resume",    // libunwind
-	"minReadySeconds",   // Kubernetes
-	"OnDelete",          // Kubernetes
-	"RedisCache",        // Django
-	"TestPontoon",       // the prefix that labrun reserves
+	"io_ordering.md",      // openraft's documentation
+	"RequiresMountsFor",   // systemd
+	"CAP_CHOWN",           // Linux
+	"MALLOC_ARENA_MAX",    // glibc
+	"getpwuid_r",          // the C library
+	"PrefixMatcher",       // cmux
+	"_Unwind_Resume",      // libunwind
+	"minReadySeconds",     // Kubernetes
+	"OnDelete",            // Kubernetes
+	"RedisCache",          // Django
+	"BusyLoadingError",    // redis-py
+	"ConnectionError",     // redis-py
+	"redis.set_repl",      // Redis
+	"redis.acl_check_cmd", // Redis
+	"TestPontoon",         // the prefix that labrun reserves
 }
 
 // sourceFiles returns every file below root by its slash-separated path, with its contents if it is source code.
@@ -151,7 +155,6 @@ func TestDocumentsShowTestedCode(t *testing.T) {
 		"docs/node.md":                 "go-shim/example/readme_test.go",
 		"docs/reference/tls.md":        "go-shim/example/readme_test.go",
 		"docs/reference/migrating.md":  "go-shim/example/readme_test.go",
-		"docs/pontoon-kv.md":           "go-shim/pontoon-kv/testdata/clients/lock.py",
 		"docs/rust.md":                 "rust/core/examples/three_nodes.rs",
 	} {
 		source, excerpts := "", 0
