@@ -1,0 +1,51 @@
+package raft_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
+	"pontoon.dev/go-shim/storage"
+)
+
+type ignoringFSM struct{}
+
+func (ignoringFSM) Apply(raft.Entry) any        { return nil }
+func (ignoringFSM) Restore(raft.Snapshot) error { return errors.New("there is no snapshot") }
+
+// The next snapshot of such a server would store an empty membership for good.
+func TestRestartWithoutTheVotersOfItsLogIsRejected(t *testing.T) {
+	synctest.Test(t, testRestartWithoutVoters)
+}
+
+func testRestartWithoutVoters(t *testing.T) {
+	stored := &storage.Memory{}
+	propose := func(voters ...uint64) error {
+		node, err := raft.New(raft.Config{ID: 1, Voters: voters}, ignoringFSM{}, stored, rafttest.NewNetwork(1).Endpoint(1))
+		if err != nil {
+			return err
+		}
+		defer node.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		for node.Health() != nil && ctx.Err() == nil {
+			time.Sleep(time.Millisecond)
+		}
+		_, err = node.Propose(ctx, []byte("a"))
+		return err
+	}
+	if err := propose(1); err != nil {
+		t.Fatal(err)
+	}
+	if err := propose(); !errors.Is(err, raft.ErrConfig) || !strings.Contains(err.Error(), "set Config.Voters") {
+		t.Errorf("without voters: %v", err)
+	}
+	if err := propose(1); err != nil {
+		t.Error(err)
+	}
+}
