@@ -23,7 +23,8 @@ func describeStorage(storage Storage) *describedStorage {
 // acquire takes the storage's lock, or fails if a node runs on the storage.
 func (s *describedStorage) acquire() error {
 	if !s.Lock.Acquire() {
-		return fmt.Errorf("%w: another node runs on this storage: stop it first, or give each node its own Memory or Disk.Group number", ErrConfig)
+		return fmt.Errorf("%w: another node runs on this storage, or its last write hangs: stop it first, "+
+			"or give each node its own Memory or Disk.Group number", ErrConfig)
 	}
 	return nil
 }

@@ -1,14 +1,19 @@
 package storageinfo
 
-import "sync"
+import (
+	"sync"
+	"time"
+)
+
+// lastWriteWait is how long Acquire waits for the last write of a holder that has stopped.
+const lastWriteWait = 10 * time.Second
 
 // Lock keeps a second writer, such as another node, away from one server's storage. The zero value is free.
 // A nil Lock belongs to a storage that has none, and is always free.
 type Lock struct {
-	held sync.Mutex
-
 	mu       sync.Mutex
-	isActive bool // the holder has not stopped
+	isActive bool          // the holder has not stopped, or Acquire is waiting
+	finished chan struct{} // closed and cleared when the holder's last write has ended
 }
 
 // Acquire reports whether it has taken the lock. It waits for a holder that has stopped, and is finishing a write.
@@ -17,13 +22,23 @@ func (l *Lock) Acquire() bool {
 		return true
 	}
 	l.mu.Lock()
-	wasActive := l.isActive
+	wasActive, finished := l.isActive, l.finished
 	l.isActive = true
 	l.mu.Unlock()
 	if wasActive {
 		return false
 	}
-	l.held.Lock()
+	if finished != nil {
+		select {
+		case <-finished:
+		case <-time.After(lastWriteWait):
+			l.Stop()
+			return false
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.finished = make(chan struct{})
 	return true
 }
 
@@ -39,7 +54,10 @@ func (l *Lock) Stop() {
 // Finish frees the lock after Stop, when the holder's last write has ended.
 func (l *Lock) Finish() {
 	if l != nil {
-		l.held.Unlock()
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		close(l.finished)
+		l.finished = nil
 	}
 }
 
