@@ -44,8 +44,8 @@ type Config struct {
 	InsecurePlainText bool
 
 	// Configure, if not nil, can change other settings, such as timeouts and loggers, before Open uses
-	// them. It must not change the IDs, Voters, Join, Profile, SnapshotDir or Host. To share a port with
-	// another protocol, set the transport's Listener and Dialer in it.
+	// them. Open rejects a change of the IDs, Voters, Join, Profile, SnapshotDir or Host. To share a port
+	// with another protocol, set the transport's Listener and Dialer in it.
 	Configure func(*raft.Config, *transport.Options)
 
 	// Learner makes this server a read replica. It serves reads and forwards proposals, but never asks for
@@ -71,7 +71,11 @@ func (c *Config) settings() (node raft.Config, network transport.Options, err er
 	node.AvoidLeadership = c.AvoidLeadership
 	network = transport.Options{Host: host, Address: cmp.Or(c.Listen, c.Address), TLSDir: c.TLSDir, InsecurePlainText: c.InsecurePlainText}
 	if c.Configure != nil {
+		nodeBefore, networkBefore := node, network
 		c.Configure(&node, &network)
+		if field := changedFixedField(&nodeBefore, &node, &networkBefore, &network); field != "" {
+			return node, network, fmt.Errorf("%w: Configure has changed %s, which package cluster sets", raft.ErrConfig, field)
+		}
 	}
 	if portOf(c.Address) == anyPort && portOf(network.Address) != anyPort {
 		return node, network, fmt.Errorf("%w: the address to listen on, %q, must have port 0, because Address has",
@@ -84,6 +88,25 @@ func (c *Config) settings() (node raft.Config, network transport.Options, err er
 	node.Logger = cmp.Or(node.Logger, slog.Default())
 	network.Logger = cmp.Or(network.Logger, node.Logger)
 	return node, network, node.Validate()
+}
+
+// changedFixedField returns the name of a field that Configure must not change and has changed, or "".
+func changedFixedField(nodeBefore, node *raft.Config, networkBefore, network *transport.Options) string {
+	switch {
+	case node.ID != nodeBefore.ID || network.ID != networkBefore.ID:
+		return "ID"
+	case len(node.Voters) > 0:
+		return "Voters"
+	case node.Join != nodeBefore.Join:
+		return "Join"
+	case node.Profile != nodeBefore.Profile:
+		return "Profile"
+	case node.SnapshotDir != nodeBefore.SnapshotDir:
+		return "SnapshotDir"
+	case network.Host != networkBefore.Host:
+		return "Host"
+	}
+	return ""
 }
 
 // peersMax is the core's limit for the members.

@@ -188,3 +188,23 @@ func TestFirstStartIsQuietAndQuick(t *testing.T) {
 		})
 	}
 }
+
+func TestOpenRejectsAConfigureThatChangesAFixedField(t *testing.T) {
+	for field, configure := range map[string]func(*raft.Config, *transport.Options){
+		"ID":          func(node *raft.Config, _ *transport.Options) { node.ID = 1 },
+		"Voters":      func(node *raft.Config, _ *transport.Options) { node.Voters = []uint64{0} },
+		"Join":        func(node *raft.Config, _ *transport.Options) { node.Join = false },
+		"Profile":     func(node *raft.Config, _ *transport.Options) { node.Profile = raft.ProfileLab },
+		"SnapshotDir": func(node *raft.Config, _ *transport.Options) { node.SnapshotDir = t.TempDir() },
+		"Host":        func(_ *raft.Config, network *transport.Options) { network.Host = "" },
+	} {
+		config := cluster.Config{Dir: t.TempDir(), Address: "127.0.0.1:0", InsecurePlainText: true, Configure: configure}
+		server, err := cluster.Open(config, &list{})
+		if err == nil {
+			server.Close()
+		}
+		if !errors.Is(err, raft.ErrConfig) || !strings.Contains(err.Error(), "Configure has changed "+field) {
+			t.Errorf("%s: got %v", field, err)
+		}
+	}
+}
