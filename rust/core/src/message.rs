@@ -18,10 +18,43 @@ pub struct Envelope {
     pub from: NodeId,
     /// The ID of the server that the message is addressed to.
     pub to: NodeId,
+    /// Identifies the sender's storage and cluster. The transport delivers it with the other fields.
+    #[serde(with = "marked_label")]
+    pub label: Label,
     /// The request or reply.
     pub message: Message,
-    /// Identifies the sender's storage and cluster. The transport delivers it with the other fields.
-    pub label: Label,
+}
+
+/// Serializes the label after a number that is no variant of [`Message`]. In a format without field names, an envelope
+/// with a label and one without then never decode as each other, which on a stream would shift all later requests.
+mod marked_label {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use crate::Label;
+
+    const MARK: u32 = 200;
+
+    #[derive(Deserialize)]
+    #[serde(try_from = "u32")]
+    struct Mark;
+
+    impl TryFrom<u32> for Mark {
+        type Error = &'static str;
+
+        fn try_from(number: u32) -> Result<Mark, Self::Error> {
+            (number == MARK)
+                .then_some(Mark)
+                .ok_or("the envelope has no label: upgrade its sender")
+        }
+    }
+
+    pub(super) fn serialize<S: Serializer>(label: &Label, serializer: S) -> Result<S::Ok, S::Error> {
+        (MARK, label).serialize(serializer)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Label, D::Error> {
+        <(Mark, Label)>::deserialize(deserializer).map(|(_, label)| label)
+    }
 }
 
 /// The RPCs of Raft and their replies.

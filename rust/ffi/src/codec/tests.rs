@@ -213,3 +213,22 @@ fn what_exceeds_the_limits_is_refused_on_either_side() {
     assert_eq!(bytes, b"kept", "the refused message was taken out again");
     too_large(decode_message(&vec![MESSAGE_VERSION; LIMIT + 1]).map(drop));
 }
+
+/// A program that serializes the envelope itself may have a peer that sends it without the label. Each side must
+/// fail inside the envelope: on a stream, it would otherwise read the rest as the next request.
+#[test]
+fn an_envelope_with_a_label_and_one_without_do_not_decode_as_each_other() {
+    use bincode::serde::{decode_from_slice, encode_to_vec};
+    let format = bincode::config::standard();
+    for (_, envelope) in samples(200) {
+        let labelled = encode_to_vec(&envelope, format).unwrap();
+        let mut unlabelled = encode_to_vec((envelope.from, envelope.to, &envelope.message), format).unwrap();
+        unlabelled.extend([0; 8]);
+        assert!(decode_from_slice::<(u64, u64, Message), _>(&labelled, format).is_err());
+        assert!(decode_from_slice::<Envelope, _>(&unlabelled, format).is_err());
+        assert_eq!(
+            decode_from_slice(&labelled, format).unwrap(),
+            (envelope, labelled.len())
+        );
+    }
+}
