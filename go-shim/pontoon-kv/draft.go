@@ -18,8 +18,9 @@ const (
 )
 
 var (
-	errDraftSize    = script.LimitError(fmt.Sprintf("%d MiB for the keys that it uses and the values that it writes", commandMax>>20))
-	errDraftPattern = script.LimitError(fmt.Sprintf("%d for the length of a pattern times that of a key", patternWorkMax))
+	errDraftSize     = script.LimitError(fmt.Sprintf("%d MiB for the keys that it uses and the values that it writes", commandMax>>20))
+	errDraftArgument = script.LimitError(fmt.Sprintf("%d MiB for an argument of a command", valueMax>>20))
+	errDraftPattern  = script.LimitError(fmt.Sprintf("%d for the length of a pattern times that of a key", patternWorkMax))
 )
 
 // draft is the database as the scripts of one round see it. It reads each key from the state machine once, watches
@@ -66,6 +67,9 @@ func newDraft(base *database, checkTime func() error) *draft {
 
 // run executes a command on the database.
 func (d *draft) run(cmd *command, args [][]byte) (reply, error) {
+	if slices.ContainsFunc(args, func(arg []byte) bool { return len(arg) > valueMax }) {
+		return reply{}, errDraftArgument
+	}
 	result := cmd.run(d.view, args)
 	d.checkSize(0)
 	return result, d.err
@@ -235,15 +239,24 @@ func (d *draft) scanKeys(cursor uint64, count int64, pattern []byte) (listed []r
 	return listed, next
 }
 
-// scanBase leaves out the keys that the draft has.
+// scanBase leaves out the keys that the draft has. It watches the expiry of the others, as load does.
 func (d *draft) scanBase(cursor uint64, count int64) (chunk [][]byte, next uint64) {
+	var expired [][]byte
 	d.readAll(func(keys *keyspace) {
 		next = keys.scan(cursor, count, func(key []byte, v value) {
-			if _, isKnown := d.keys[string(key)]; !isKnown && !v.hasExpired(d.base.now) {
+			switch _, isKnown := d.keys[string(key)]; {
+			case isKnown || v.hasExpired(d.base.now):
+			case v.hasExpired(d.view.now):
+				expired = append(expired, key)
+			default:
 				chunk = append(chunk, key)
+				d.watch.expires = earlierExpiry(d.watch.expires, v.expires)
 			}
 		})
 	})
+	for _, key := range expired {
+		d.get(key) // the draft deletes it
+	}
 	return chunk, next
 }
 

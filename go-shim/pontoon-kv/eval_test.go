@@ -142,11 +142,31 @@ func TestDraftFailsOnceTheLogHasExpiredItsKey(t *testing.T) {
 	}
 }
 
+func TestDraftFailsOnceTheLogHasExpiredAKeyThatItListedOrCounted(t *testing.T) {
+	for _, read := range []string{"KEYS *", "SCAN 0 COUNT 100000", "DBSIZE"} {
+		d, now := newDatabase(), time.Now().Add(time.Hour).UnixMilli()
+		do(d, now, "SET lock me PX 60000")
+		listing := runDraft(d, read)
+		do(d, now+59_999, "GET lock")
+		if d.clock.Lead(); d.hasFailed(&listing.watch) {
+			t.Errorf("%s: the draft fails before the key has expired", read)
+		}
+		for range shardCount {
+			do(d, now+60_000, "GET lock")
+		}
+		if d.clock.Lead(); !d.hasFailed(&listing.watch) {
+			t.Errorf("%s: the draft still has a key that a client has seen expired", read)
+		}
+	}
+}
+
 func TestScriptThatFindsAKeyExpiredDeletesIt(t *testing.T) {
 	d := newDatabase()
 	do(d, time.Now().Add(-time.Hour).UnixMilli(), "SET lock me PX 1000")
-	if effects := fmt.Sprintf("%s", runDraft(d, "GET lock").effects()); effects != "[[del lock]]" {
-		t.Errorf("the effects are %s, so a leader with a slower clock would have the key again", effects)
+	for _, read := range []string{"GET lock", "KEYS *"} {
+		if effects := fmt.Sprintf("%s", runDraft(d, read).effects()); effects != "[[del lock]]" {
+			t.Errorf("%s: the effects are %s, so a leader with a slower clock would have the key again", read, effects)
+		}
 	}
 }
 
@@ -168,6 +188,7 @@ func TestScriptBeyondALimitWritesNothing(t *testing.T) {
 	const writes = "redis.call('incr', 'old') redis.call('flushall') redis.call('set', 'new', 1) "
 	for _, excess := range []string{
 		"string.rep('x', 2^30)", "local t = {} t[1] = t return t", "local function f() return 1 + f() end pcall(f)",
+		"redis.pcall('set', 'k', string.rep('x', 2^24 + 1))",
 		"for i = 1, 4 do redis.pcall('set', i, string.rep('x', 2^23)) end",
 		"local k = string.rep('k', 1e4) redis.call('set', k, 1) redis.call('keys', k)",
 	} {
@@ -179,7 +200,7 @@ func TestScriptBeyondALimitWritesNothing(t *testing.T) {
 		s.expectCall("+QUEUED", "EVAL", writes+excess, "0")
 		s.expect("EXEC", "-EXECABORT Transaction discarded because of: ERR the script exceeds", "MGET old new", "*2 $1 1 $-1")
 	}
-	s.expect("GET n", "$1 5", "DBSIZE", ":2")
+	s.expect("GET n", "$1 6", "DBSIZE", ":2")
 }
 
 func TestTransactionCannotKeepEveryValueThatItsScriptsWrite(t *testing.T) {
@@ -241,6 +262,16 @@ func TestScriptThatIsNotExecutedCausesNoFallback(t *testing.T) {
 		follower := c.Nodes[c.Leader().State().ID%3+1]
 		check(func() *session { return c.session(follower) }, "CLUSTERDOWN") // these servers have no client addresses
 	})
+}
+
+func TestRedirectOfAScriptReachesClusterClients(t *testing.T) {
+	c := &connection{arrived: 1, in: bufio.NewReader(nil), library: []byte("redis-py")}
+	for source, want := range map[string]string{addScript: "MOVED 1 a:1", djangoIncrement: "LOADING MOVED 1 a:1"} {
+		got := c.withoutFallback([][]byte{[]byte("EVAL"), []byte(source), []byte("0")}, failure("MOVED 1 a:1"))
+		if string(got.data) != want {
+			t.Errorf("%s: got %s", source, got.data)
+		}
+	}
 }
 
 func TestMemoryLimitLetsScriptsDelete(t *testing.T) {

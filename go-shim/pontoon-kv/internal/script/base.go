@@ -139,10 +139,14 @@ func tonumber(c call) int {
 		}
 		return c.returns(lua.LNil)
 	}
-	digits := strings.ToLower(strings.Trim(c.text(1), spaces))
+	text := c.text(1)
 	if base < 2 || base > 36 {
 		return c.badArgument(2, "base out of range")
 	}
+	if len(text) > numeralMax {
+		return c.returns(lua.LNil)
+	}
+	digits := strings.ToLower(strings.Trim(text, spaces))
 	if base == 16 {
 		digits = strings.TrimPrefix(digits, "0x")
 	}
