@@ -140,6 +140,16 @@ func TestPasswordFileWithAByteOrderMarkGivesItsTextAndAWarning(t *testing.T) {
 	}
 }
 
+func TestPasswordInAnotherEncodingIsNotTakenForText(t *testing.T) {
+	for password, want := range map[string]bool{
+		"пароль 密码\tend": false, "caf\xe9": true, "\x3f\x04\x30\x04\x40\x04": true,
+	} {
+		if got := strings.ContainsFunc(password, isNotText); got != want {
+			t.Errorf("%q: got %v", password, got)
+		}
+	}
+}
+
 func TestRemovedFlagsAreUsageErrors(t *testing.T) {
 	t.Parallel()
 	const advice = "-peers replaces -id, -bootstrap and -join"
