@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -50,6 +51,15 @@ func (s *Server) isHeld() bool {
 
 var errHeld = fmt.Errorf("%w: this directory was restored or recovered, and starts its cluster when every peer replies and is empty",
 	raft.ErrNoLeader)
+
+// TakeSnapshot is raft.Node.TakeSnapshot. While a restored or recovered server waits for its peers, it returns
+// the error of Health instead.
+func (s *Server) TakeSnapshot(ctx context.Context) (uint64, error) {
+	if health := s.Health(); s.isHeld() {
+		return 0, health
+	}
+	return s.Node.TakeSnapshot(ctx)
+}
 
 // awaitNewCluster holds the server until it may start its cluster, or stops. The node gets no requests meanwhile, so
 // an old leader finds its member silent, and sends an invitation.
@@ -101,21 +111,25 @@ func (st status) isSameServer(other status) bool {
 	return other.ID == st.ID && other.Cluster == st.Cluster && other.Address == st.Address
 }
 
+const checkLaterWrites = "check that its directory has no later writes that you need"
+
 // obstacleOf returns why a peer keeps a restored or recovered server waiting, with the remedy. It returns "" for an empty peer.
 func obstacleOf(peer status) string {
 	switch {
 	case errors.Is(peer.err, hook.ErrOtherProtocol):
 		return peer.String() + ": correct the peers"
 	case peer.err != nil:
-		return peer.String() + ": move any files of it aside, and start it empty. " +
-			"If it is gone for good, restart every server without it in the peers"
+		return peer.String() + ": " + checkLaterWrites + ", move any files of it aside, and start it empty. If it is gone for good, " +
+			"keep it from starting again, since a majority of the old servers would serve as a second cluster, " +
+			"and restart every server without it in the peers"
 	case peer.IsHeld:
-		return peer.String() + ": keep only one such directory, move the other's files aside, and start that server empty"
+		return peer.String() + ": keep only one such directory, that with the latest writes, move the other's files aside, and start that server empty"
 	case peer.Leader != "":
 		return peer.String() + ", which has a leader and may have later writes: to keep that cluster, move this server's files aside. " +
 			"To give it up, move the files of its servers aside, and start them empty"
 	case !peer.IsEmpty:
-		return peer.String() + ": move its files aside, and start it empty"
+		return peer.String() + ", which may only be electing a leader: if a majority of that cluster has its disks, start those servers, " +
+			"and move this server's files aside. Otherwise " + checkLaterWrites + ", move its files aside, and start it empty"
 	case peer.HasLostLog:
 		return peer.String() + ": restart it"
 	case peer.IsInitializing:

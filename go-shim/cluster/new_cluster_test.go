@@ -74,6 +74,8 @@ func TestRestoreOnEveryServerStartsNoCluster(t *testing.T) {
 			for _, host := range hosts("abc") {
 				s.expectHeld(host, address(next(host))+" waits with a restored or recovered directory: keep only one")
 				s.is(s.servers[host].ForceInit(s.ctx()), cluster.ErrInitialized, "keep only one")
+				_, err := s.servers[host].TakeSnapshot(s.ctx())
+				s.is(err, raft.ErrNoLeader, "keep only one")
 			}
 			s.crash("bc")
 			s.wipe("bc")

@@ -19,7 +19,11 @@ const (
 
 // takeSnapshot is RAFT SNAPSHOT. It replies with the snapshot's last index.
 func (s *server) takeSnapshot(ctx context.Context) reply {
-	index, err := s.node.TakeSnapshot(ctx)
+	take := s.node.TakeSnapshot
+	if s.membership != nil {
+		take = s.membership.TakeSnapshot
+	}
+	index, err := take(ctx)
 	if err != nil {
 		return failure("ERR %v", err)
 	}
