@@ -8,7 +8,7 @@ import (
 
 // A Save or a Restore that is only a stub would replace the log by an empty state.
 var (
-	errNothingWritten = errors.New("Save wrote nothing, so the log is kept: flush any buffer, and write at least one byte even for an empty state")
+	errNothingWritten = errors.New("Save wrote nothing: flush any buffer, and write at least one byte even for an empty state")
 	errNothingRead    = errors.New("Restore read nothing: it must read the state from Snapshot.State")
 	errLateRead       = errors.New("raft: Snapshot.State was read after Restore had returned")
 )

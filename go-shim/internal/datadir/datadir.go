@@ -71,7 +71,7 @@ func (d Dir) HasLog() (bool, error) {
 func (d Dir) lostLog(witness string) error {
 	return fmt.Errorf("%s is missing, but %s shows that a server has run here. Nothing was changed. Keep this directory: it may hold "+
 		"the last copy of some data. Mount or put back the log as this server last wrote it. If the other servers have a leader, "+
-		"you can instead move the directory aside and start this server with a new one", filepath.Join(d.Log(), "manifest"), witness)
+		"you can instead move the files aside and replace this server, as after a lost disk", filepath.Join(d.Log(), "manifest"), witness)
 }
 
 // names lists a directory. One that does not exist is empty, unless it is a link to a missing target.

@@ -116,7 +116,7 @@ impl fmt::Display for Error {
                 f,
                 "{file} is corrupt at byte {offset}: {what}. Nothing was changed. Keep this directory: it may hold the \
                  last copy of some data. Put back the files as this server last wrote them. If the other servers have \
-                 a leader, you can instead move the directory aside and start this server with a new one. Do not \
+                 a leader, you can instead move the files aside and replace this server, as after a lost disk. Do not \
                  remove single files: the server would forget its votes and acknowledged entries"
             ),
             Error::Version { found, known } => write!(
