@@ -58,6 +58,9 @@ func run(config cluster.Config, clients net.Listener, wrap func(*counters) raft.
 	http.HandleFunc("POST /cluster/init", func(w http.ResponseWriter, r *http.Request) {
 		reply(w, "initialized", server.Init(r.Context()))
 	})
+	http.HandleFunc("POST /cluster/remove", func(w http.ResponseWriter, r *http.Request) { // after a lost disk
+		reply(w, "removed", server.Remove(r.Context(), r.URL.Query().Get("address")))
+	})
 	http.HandleFunc("POST /{name}", func(w http.ResponseWriter, r *http.Request) {
 		result, err := server.Propose(r.Context(), []byte(r.PathValue("name")))
 		if invalid, ok := result.Value.(error); ok {

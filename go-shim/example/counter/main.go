@@ -62,6 +62,9 @@ func main() {
 	http.HandleFunc("POST /cluster/init", func(w http.ResponseWriter, r *http.Request) {
 		reply(w, "initialized", server.Init(r.Context()))
 	})
+	http.HandleFunc("POST /cluster/remove", func(w http.ResponseWriter, r *http.Request) { // after a lost disk
+		reply(w, "removed", server.Remove(r.Context(), r.URL.Query().Get("address")))
+	})
 	http.HandleFunc("POST /{name}", func(w http.ResponseWriter, r *http.Request) {
 		result, err := server.Propose(r.Context(), []byte(r.PathValue("name")))
 		reply(w, result.Value, err)

@@ -5,7 +5,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -79,6 +81,9 @@ func serve(ctx context.Context, listener net.Listener, config cluster.Config) er
 		return err
 	}
 	handle(mux, "POST /cluster/init", func(r *http.Request) (string, error) { return "initialized", server.Init(r.Context()) })
+	handle(mux, "POST /cluster/remove", func(r *http.Request) (string, error) {
+		return "removed", server.Remove(r.Context(), r.URL.Query().Get("address"))
+	})
 	handle(mux, "GET /cluster/health", func(*http.Request) (string, error) { return "ok", server.Health() })
 	handle(mux, "POST /cluster/snapshot", func(r *http.Request) (string, error) {
 		_, err := server.TakeSnapshot(r.Context())
@@ -86,6 +91,9 @@ func serve(ctx context.Context, listener net.Listener, config cluster.Config) er
 	})
 	handle(mux, "PUT /note", func(r *http.Request) (string, error) {
 		text, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, 1<<20))
+		if len(text) == 0 {
+			return "", cmp.Or(err, errors.New("the note is empty")) // Save must write at least one byte
+		}
 		if err == nil {
 			_, err = server.Propose(r.Context(), text)
 		}

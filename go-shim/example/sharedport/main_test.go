@@ -80,6 +80,7 @@ func TestClusterOnOnePortReplacesADiskAndRejectsOutsiders(t *testing.T) {
 	await(t, "GET", peers[2]+"/cluster/health", "", "ok")
 	await(t, "GET", peers[1]+"/cluster/health", "", "ok")
 	await(t, "PUT", peers[2]+"/note", "<script>hello</script>", "ok")
+	await(t, "PUT", peers[2]+"/note", "", "the note is empty")
 	reply, err := http.Get("http://" + peers[0] + "/note")
 	must(t, err)
 	reply.Body.Close()
@@ -94,6 +95,7 @@ func TestClusterOnOnePortReplacesADiskAndRejectsOutsiders(t *testing.T) {
 	must(t, os.RemoveAll(config.Dir))
 	listener, err := net.FileListener(kept)
 	must(t, err)
+	await(t, "POST", peers[0]+"/cluster/remove?address="+peers[2], "", "removed")
 	start(t, listener, config)
 	await(t, "GET", peers[2]+"/note", "", "<script>hello</script>")
 
