@@ -163,7 +163,7 @@ func TestHeldServerIsHeldAgainAfterASnapshotAndARestart(t *testing.T) {
 		s.must(cluster.Recover(s.dir("a"), address("a")))
 		for range 2 {
 			s.startSlowly("a")
-			_, err := s.servers["a"].TakeSnapshot(s.ctx())
+			_, err := s.servers["a"].Node.TakeSnapshot(s.ctx())
 			s.is(err, context.DeadlineExceeded, "")
 			s.expectHeld("a", "b:7001 does not reply")
 			s.must(s.servers["a"].Close())

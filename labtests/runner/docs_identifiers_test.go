@@ -35,6 +35,7 @@ var foreignNames = []string{
 	"_Unwind_Resume",      // libunwind
 	"minReadySeconds",     // Kubernetes
 	"OnDelete",            // Kubernetes
+	"target_nodes",        // redis-py
 	"RedisCache",          // Django
 	"BusyLoadingError",    // redis-py
 	"ConnectionError",     // redis-py
