@@ -35,7 +35,7 @@ var subcommands = []subcommand{
 	{"test", "run the tests of the current checkout, or one part: labrun test 2B",
 		testcmd.CommandWith(checkcmd.AfterFailure)},
 	{"check", "check a Raft against the rules of the paper, one small scenario at a time", checkcmd.Command},
-	{"all", "test every lab that you have written with -race, and then run check", allcmd.Command},
+	{"all", "test every lab that you have written: with -race, with check, and then with go test", allcmd.Command},
 	{"explain", "report what went wrong in a recorded test", explaincmd.Command},
 	{"guide", "print a page of the guide to common Raft bugs", guide.Command},
 	{"new", "start a Raft in Rust (labrun new rust DIR), or copy the one for the guide's exercises", newcmd.Command},

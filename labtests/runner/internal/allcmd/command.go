@@ -24,7 +24,8 @@ import (
 const help = `usage: labrun all [flags]
 
 Runs labrun test -race for every lab of the checkout that is no longer the skeleton, and labrun check.
-Raft and its check come first. Each result is printed as its lab ends.
+Raft and its check come first. Each result is printed as its lab ends. If nothing has failed, plain go test
+then runs each lab once more, on the wall clock and without -race, and decides whether it passes.
 
 `
 
@@ -34,15 +35,15 @@ type step struct {
 	run     func(context.Context, []string) error // nil if the lab is not written
 	args    []string
 	verdict string
-	totals  testcmd.Totals
+	batch   testcmd.Batch
 }
 
 // result is the verdict, and the number of checks that timed out if there were any.
 func (s *step) result() string {
-	if s.totals.CheckTimeouts == 0 {
+	if s.batch.CheckTimeouts == 0 {
 		return s.verdict
 	}
-	return fmt.Sprintf("%s (%s)", s.verdict, passes.DescribeCheckTimeouts(s.totals.CheckTimeouts))
+	return fmt.Sprintf("%s (%s)", s.verdict, passes.DescribeCheckTimeouts(s.batch.CheckTimeouts))
 }
 
 // Command runs labrun all.
@@ -52,6 +53,7 @@ func Command(ctx context.Context, args []string) error {
 	root := flags.String("root", "", "Pontoon checkout, as in labrun test")
 	count := flags.Int("count", 1, "run each test this many times")
 	failFast := flags.Bool("failfast", false, "stop after the first failure")
+	virtual := flags.Bool("virtual", false, "skip the final go test of each lab")
 	if err := cli.Parse(flags, help, args); err != nil {
 		return err
 	}
@@ -72,9 +74,37 @@ func Command(ctx context.Context, args []string) error {
 		}
 	})
 	steps := plan(subject, common, []string{"-race", fmt.Sprint("-count=", *count), fmt.Sprint("-failfast=", *failFast)})
-	var failed error
+	failed := runSteps(ctx, steps, *failFast)
+	if !slices.ContainsFunc(steps, func(s *step) bool { return s.run != nil }) {
+		failed = errors.New("no lab of this checkout is written yet")
+	}
+	goTest := passes.GoTestSkipped
+	if !*virtual {
+		goTest = passes.GoTestFollows
+		last := planGoTest(steps)
+		if failed == nil {
+			failed = runSteps(ctx, last, true)
+		}
+		steps = append(steps, last...)
+	}
+	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	for _, s := range steps {
-		if s.run == nil || ctx.Err() != nil || failed != nil && *failFast {
+		fmt.Fprintf(table, "%s\t%s\n", s.name, s.result())
+	}
+	if err := cmp.Or(context.Cause(ctx), table.Flush(), failed); err != nil {
+		return err
+	}
+	fmt.Printf("PASS%s\n", passes.Remarks(0, goTest))
+	return nil
+}
+
+// runSteps returns cli.ErrFailed if one of the steps fails.
+func runSteps(ctx context.Context, steps []*step, failFast bool) (failed error) {
+	for _, s := range steps {
+		if ctx.Err() != nil || failed != nil && failFast {
+			break
+		}
+		if s.run == nil {
 			continue
 		}
 		fmt.Printf("=== %s\n", s.name)
@@ -89,14 +119,18 @@ func Command(ctx context.Context, args []string) error {
 		}
 		fmt.Printf("--- %s: %s\n\n", s.name, s.verdict)
 	}
-	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	for _, s := range steps {
-		fmt.Fprintf(table, "%s\t%s\n", s.name, s.result())
+	return failed
+}
+
+// planGoTest lists a run of go test for each lab that has passed so far.
+func planGoTest(passed []*step) (steps []*step) {
+	for _, s := range passed {
+		for _, confirmation := range s.batch.Confirmations {
+			run := func(ctx context.Context, _ []string) error { return confirmation.Run(ctx) }
+			steps = append(steps, &step{name: "go " + s.name, run: run, verdict: "not run"})
+		}
 	}
-	if !slices.ContainsFunc(steps, func(s *step) bool { return s.run != nil }) {
-		failed = errors.New("no lab of this checkout is written yet")
-	}
-	return cmp.Or(context.Cause(ctx), table.Flush(), failed)
+	return steps
 }
 
 // plan lists Raft and its check, and then the other labs in the order of the course.
@@ -110,7 +144,7 @@ func plan(subject *testcmd.Subject, common, testFlags []string) (steps []*step) 
 	}
 	addTest := func(name string, written bool, lab *labtree.Tree) {
 		s := &step{name: "test " + name}
-		s.run = s.totals.Command
+		s.run = s.batch.Command
 		add(s, written, slices.Concat([]string{name}, testFlags, testcmd.PartsOnly(lab)))
 	}
 	own := subject.Impl == "own" || subject.Tree.Attached

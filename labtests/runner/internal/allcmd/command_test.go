@@ -7,7 +7,7 @@ func TestResultCountsChecksThatTimedOut(t *testing.T) {
 	if got := s.result(); got != "ok" {
 		t.Errorf("got %q", got)
 	}
-	s.totals.CheckTimeouts = 1
+	s.batch.CheckTimeouts = 1
 	if got := s.result(); got != "ok (1 run passed only because the linearizability check timed out)" {
 		t.Errorf("got %q", got)
 	}

@@ -24,7 +24,7 @@ type Document struct {
 	Wall        float64         `json:"wall_seconds"`
 	Passes      int             `json:"passes"` // asked for
 	Jobs        int             `json:"jobs"`
-	Passed      bool            `json:"passed"`      // every run did
+	Passed      bool            `json:"passed"`      // every run did, and go test if it ran
 	Interrupted bool            `json:"interrupted"` // by a signal
 	Abandoned   int             `json:"abandoned"`   // runs that were not begun or not finished, and are not below
 	Violations  int             `json:"violations"`  // runs that passed although they broke a rule of Raft
@@ -35,6 +35,26 @@ type Document struct {
 
 	// CheckTimeouts counts the runs that passed only because their linearizability check timed out.
 	CheckTimeouts int `json:"check_timeouts"`
+
+	// Steps names the steps that ran, in order: the clock of the passes, and "go test".
+	Steps  []string      `json:"steps"`
+	GoTest *GoTestRecord `json:"go_test"` // null if that step did not run
+}
+
+// GoTestRecord is the result of the plain go test that follows the passes.
+type GoTestRecord struct {
+	Passed bool     `json:"passed"`
+	Wall   float64  `json:"wall_seconds"`
+	Failed []string `json:"failed_tests,omitempty"` // go test names no test after a finding of vet or after most crashes
+	Log    string   `json:"log,omitempty"`
+	Repeat string   `json:"repeat"`
+}
+
+// AddGoTest completes the document of passes in which nothing has failed.
+func (d *Document) AddGoTest(record *GoTestRecord, isInterrupted bool) {
+	d.Steps, d.GoTest = append(d.Steps, "go test"), record
+	d.Passed, d.Interrupted = record.Passed, isInterrupted
+	d.Wall += record.Wall
 }
 
 // Tool is what wrote the document.
@@ -119,6 +139,7 @@ func (r *Report) Document(d Document) *Document {
 	if r.Job.Real {
 		d.Clock = "real"
 	}
+	d.Steps = []string{d.Clock}
 	d.Wall, d.Passes, d.Jobs = r.Wall.Seconds(), r.Job.Count, r.Job.Jobs
 	d.Abandoned, d.Violations = r.Abandoned, r.Violations()
 	d.CheckTimeouts = r.CheckTimeouts()

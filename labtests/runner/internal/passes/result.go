@@ -97,11 +97,20 @@ func (v *view) output(run *Run) string {
 // Raft or a service prints for debugging.
 const mostPassed = 20
 
+// passedMark is in the line that the lab prints after a passed test.
+const passedMark = "... Passed"
+
+// isLabLine reports whether a line is the title of a lab's test, or says that it has passed.
+func isLabLine(line string) bool {
+	isTitle := strings.HasPrefix(line, "Test") && strings.Contains(line, "...")
+	return isTitle || strings.Contains(line, passedMark)
+}
+
 // ofTheLab leaves of a long output the lines that the lab prints.
 func ofTheLab(output string) string {
 	folded, kept := 0, ""
 	for line := range strings.Lines(output) {
-		if strings.HasPrefix(line, "Test") && strings.Contains(line, "...") || strings.Contains(line, "... Passed") {
+		if isLabLine(line) {
 			kept += line
 		} else {
 			folded++

@@ -52,6 +52,8 @@ type Job struct {
 	Examine func(run *Run, announce func())
 	// Checker is nil if the scenarios of labrun check do not apply.
 	Checker *Checker
+	// GoTest decides what the last line says if nothing fails.
+	GoTest GoTest
 
 	Out    io.Writer // for results
 	Err    io.Writer // for progress

@@ -206,10 +206,21 @@ func (v *view) close(r *Report) {
 	case r.Unsuccessful():
 		fmt.Fprintf(&text, "FAIL\nFAIL\t%s\t%.3fs\nFAIL\n", v.job.Pkg, seconds)
 	case r.Abandoned > 0:
-	case r.Violations() > 0:
-		fmt.Fprintf(&text, "PASS\nok  \t%s\t%.3fs [but %s broke a rule of Raft; -strict makes that a failure]\n", v.job.Pkg, seconds, layout.Count(r.Violations(), "run"))
+	case v.job.GoTest == GoTestFollows:
+		fmt.Fprintf(&text, "no test of %s failed in %s\n", v.job.Pkg, short(r.Wall))
 	default:
-		fmt.Fprintf(&text, "PASS\nok  \t%s\t%.3fs\n", v.job.Pkg, seconds)
+		fmt.Fprintf(&text, "PASS\nok  \t%s\t%.3fs%s\n", v.job.Pkg, seconds, Remarks(r.Violations(), v.job.GoTest))
 	}
 	v.write("%s", text.String())
+}
+
+// Remarks returns the end of the last line of a successful command.
+func Remarks(violations int, goTest GoTest) (text string) {
+	if violations > 0 {
+		text += fmt.Sprintf(" [but %s broke a rule of Raft; -strict makes that a failure]", layout.Count(violations, "run"))
+	}
+	if goTest == GoTestSkipped {
+		text += " [go test has not run]"
+	}
+	return text
 }

@@ -69,6 +69,17 @@ func (f *initFallback) symptomWithout(test string) (without symptom, isNeeded bo
 	return without, isNeeded
 }
 
+// areNeeded reports whether any test has needed the init functions.
+func (f *initFallback) areNeeded() bool {
+	if f == nil {
+		return false
+	}
+	for range f.needed.Range {
+		return true
+	}
+	return false
+}
+
 // wrap runs a test by without, unless it needs the init functions. The first experiment sets *with.
 func (f *initFallback) wrap(without once, with *once) once {
 	return func(ctx context.Context, test string, settings ...string) virtual.Outcome {

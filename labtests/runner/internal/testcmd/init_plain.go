@@ -7,10 +7,9 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"regexp"
 	"slices"
-	"time"
 
+	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -20,7 +19,8 @@ func (s *session) runPlainWithInitFallback(ctx context.Context, root string) err
 	if !s.mayNeedInits() {
 		return s.runPlain(ctx, os.Stdout)
 	}
-	output, err := s.runPlainAndRecord(ctx)
+	output := &plainOutput{}
+	err := s.runPlainInto(ctx, io.MultiWriter(output, os.Stdout))
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) || ctx.Err() != nil || !s.failuresNeedInits(ctx, output) {
 		return err
@@ -31,36 +31,6 @@ func (s *session) runPlainWithInitFallback(ctx context.Context, root string) err
 		return err
 	}
 	return s.runPlain(ctx, os.Stdout)
-}
-
-// runPlainAndRecord is runPlain, and also records the failures in its output.
-// It makes its own pipe, because package exec fails a command whose test has left a process behind with one.
-func (s *session) runPlainAndRecord(ctx context.Context) (*plainOutput, error) {
-	reader, writer, err := os.Pipe()
-	if err != nil {
-		return nil, err
-	}
-	defer reader.Close()
-	output := &plainOutput{}
-	out := io.MultiWriter(output, os.Stdout)
-	copied := make(chan struct{})
-	go func() {
-		defer close(copied)
-		_, err := io.Copy(out, reader)
-		if !errors.Is(err, os.ErrDeadlineExceeded) {
-			_ = reader.Close() // if standard output is broken, go test must not wait for room in the pipe
-		}
-	}()
-	err = s.runPlain(ctx, writer)
-	_ = writer.Close()
-	_ = reader.SetReadDeadline(time.Now())
-	<-copied
-	// A process outside the killed group can keep the pipe open, so reading the rest has a deadline.
-	// Writing it has none, because a pager may be slow.
-	_ = reader.SetReadDeadline(time.Now().Add(time.Second))
-	rest, _ := io.ReadAll(reader)
-	_, _ = out.Write(rest)
-	return output, err
 }
 
 // failuresNeedInits runs the failed tests in virtual time, and reports whether they all need the init functions
@@ -108,14 +78,11 @@ type plainOutput struct {
 	end    []byte   // the last bytes
 }
 
-// failLine may follow output that lacks a newline.
-var failLine = regexp.MustCompile(`--- FAIL: (Test[^\s/]*) \(`)
-
 func (o *plainOutput) Write(p []byte) (int, error) {
 	const maxLineBytes, maxEndBytes = 512, 1 << 20
 	lineStart := max(0, len(o.end)-maxLineBytes) // a line may have begun in an earlier write
 	o.end = append(o.end, p...)
-	for _, match := range failLine.FindAllSubmatch(o.end[lineStart:], -1) {
+	for _, match := range passes.FailLine.FindAllSubmatch(o.end[lineStart:], -1) {
 		if name := string(match[1]); !slices.Contains(o.failed, name) {
 			o.failed = append(o.failed, name)
 		}

@@ -83,7 +83,7 @@ func (r *script) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	timed, stop := context.WithTimeout(ctx, cmp.Or(r.timeout, realTimeout))
+	timed, stop := context.WithTimeout(ctx, cmp.Or(r.timeout, longLimit))
 	cmd := gotool.Command(timed, r.dir, append(r.env, path, flags, "TESTS="+strings.Join(r.sel.Names, " ")), "bash", "-c", r.command)
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // bash ignores milder ones
 	out, in := io.Pipe()

@@ -45,8 +45,9 @@ type options struct {
 	lib          string
 	cargoFeature string
 	scenarios    Scenarios // may be nil
-	totals       *Totals
-	raftFlags    []string // the flags that labrun check needs to find the same Raft
+	batch        *Batch
+	confirmation *Confirmation // of the current package; it joins the batch once the passes have succeeded
+	raftFlags    []string      // the flags that labrun check needs to find the same Raft
 
 	isPartImplied bool // part is not from the command line, but from -keep or the working directory
 }
@@ -54,7 +55,8 @@ type options struct {
 // Limits of time, where the user has set none. A whole suite takes five minutes
 // in real time; in virtual time no test takes one.
 const (
-	realTimeout    = 20 * time.Minute // of one pass, or of one test in a process of its own
+	goTestLimit    = 10 * time.Minute // go test's default, for a user's code in real time
+	longLimit      = 20 * time.Minute // for the bundled Rafts in real time, and for the script of MapReduce
 	virtualTimeout = 3 * time.Minute  // of one test, in wall time
 	virtualLimit   = 10 * time.Minute // of one test, in virtual time: what go test gives
 )
@@ -65,6 +67,9 @@ PART is a part as the checkout's year names it, such as 5A; 2A to 2D, which are 
 parts in every year; a lab number; or a package, such as mr, kvsrv, kvraft, rsm,
 shardctrler or shardkv. The default is the package of the working directory, the first
 package of -keep, or all of Raft.
+
+The tests run in virtual time first. If none fails and some of the code is yours, plain
+go test runs them once more, on the wall clock, and decides whether they pass.
 
 `
 
@@ -80,9 +85,9 @@ func parseOptions(args []string) (*options, error) {
 	flags.IntVar(&o.count, "count", 1, "run each test this many times")
 	flags.BoolVar(&o.race, "race", false, "enable Go's race detector")
 	flags.BoolVar(&o.real, "real", false, "use the wall clock instead of virtual time; with -count 1 and no -jobs, -json, -out, -strict or -trace, this runs plain go test")
-	flags.BoolVar(&o.virtual, "virtual", false, "require virtual time: fail instead of falling back to real time")
+	flags.BoolVar(&o.virtual, "virtual", false, "use only virtual time: skip the final go test, and fail instead of falling back to real time")
 	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of tests to run in parallel, each in its own process")
-	flags.DurationVar(&o.timeout, "timeout", 0, "wall-clock timeout of each test (default 3m; in real time 20m)")
+	flags.DurationVar(&o.timeout, "timeout", 0, "wall-clock timeout of each test (default 3m; in real time 10m, or 20m if none of the code is yours)")
 	flags.StringVar(&o.json, "json", "", "write the results to this file as JSON; - is standard output")
 	flags.StringVar(&o.out, "out", "", "directory for the logs of failed tests (default a new one in $TMPDIR)")
 	flags.StringVar(&o.trace, "trace", traceAuto, "auto records every test, and keeps and explains the traces of failures; off records nothing; a directory keeps all traces")

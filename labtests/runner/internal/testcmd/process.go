@@ -137,7 +137,7 @@ func (s *session) buildProgram(ctx context.Context, dir string, args ...string) 
 // virtual time, so the first such test builds the real ones.
 func (s *session) inRealTime(program *virtual.Program) once {
 	if !s.oneProcess {
-		return program.InRealTime(cmp.Or(s.timeout, realTimeout)).Once
+		return program.InRealTime(s.realTimeout()).Once
 	}
 	var build sync.Once
 	var real *virtual.Program

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -97,14 +98,11 @@ func (s *session) runJob(ctx context.Context, once once) error {
 	job := &passes.Job{
 		Tests: s.sel.Names, Count: s.count, Jobs: s.jobs, Real: s.real, Apart: s.overlay.Tree.MapReduce() || s.overlay.Tree.Processes() && !s.given["real"], InOrder: s.overlay.Tree.MapReduce(), Verbose: s.verbose, Strict: s.strict, FailFast: s.failFast, Library: s.plugin != nil,
 		Pkg: s.pkg, GoRoot: cmp.Or(s.goRoot, gotool.Root(s.goPath)), Seeds: s.seeds, Verify: s.verify, Once: once, Fallback: s.fallback, Obstacle: s.obstacle,
-		Keeper: &passes.Keeper{Dir: s.out, Warn: func(reason string) { fmt.Fprintf(os.Stderr, "labrun: %s\n", reason) }},
-		Out:    os.Stdout, Err: os.Stderr, Screen: passes.NewScreen(os.Stderr), Checker: s.checker(ctx),
+		Keeper: s.newKeeper(), GoTest: s.goTest(),
+		Out: s.results(), Err: os.Stderr, Screen: passes.NewScreen(os.Stderr), Checker: s.checker(ctx),
 	}
 	if s.debug {
 		job.Screen = nil
-	}
-	if s.json == "-" {
-		job.Out = os.Stderr
 	}
 	if s.overlay.Trace {
 		tracer, err := s.newTracer(ctx, job.Keeper, once)
@@ -116,9 +114,15 @@ func (s *session) runJob(ctx context.Context, once once) error {
 	}
 	started := time.Now().UTC()
 	report := passes.Do(ctx, job)
-	s.totals.CheckTimeouts += report.CheckTimeouts()
+	s.batch.CheckTimeouts += report.CheckTimeouts()
+	s.batch.Violations += report.Violations()
 	s.saveFailed(report)
-	if err := s.document(ctx, s.overlay.Tree, report, started); err != nil {
+	document := s.document(ctx, s.overlay.Tree, report, started)
+	if job.GoTest == passes.GoTestFollows && ctx.Err() == nil && !report.Unsuccessful() {
+		s.planConfirmation(report, document)
+		return nil
+	}
+	if err := s.writeDocument(document); err != nil {
 		return err
 	}
 	switch {
@@ -130,14 +134,23 @@ func (s *session) runJob(ctx context.Context, once once) error {
 	return nil
 }
 
+// results returns where the results go. With -json -, standard output has only the document.
+func (o *options) results() io.Writer {
+	if o.json == "-" {
+		return os.Stderr
+	}
+	return os.Stdout
+}
+
+func (o *options) newKeeper() *passes.Keeper {
+	return &passes.Keeper{Dir: o.out, Warn: func(reason string) { fmt.Fprintf(os.Stderr, "labrun: %s\n", reason) }}
+}
+
 // compile compiles the tests once for all passes.
 func (s *session) compile(ctx context.Context) (*virtual.Program, error) {
-	wall := s.timeout
-	switch {
-	case wall == 0 && s.real:
-		wall = realTimeout
-	case wall == 0:
-		wall = virtualTimeout
+	wall := cmp.Or(s.timeout, virtualTimeout)
+	if s.real {
+		wall = s.realTimeout()
 	}
 	meter := progress.New(os.Stderr)
 	defer meter.End()
@@ -158,23 +171,29 @@ func (s *session) documentNoRuns(ctx context.Context, tree *labtree.Tree) error 
 		sel, _ = s.selectTests(tree) // after an error the document lists no tests
 	}
 	job := &passes.Job{Tests: sel.Names, Count: s.count, Jobs: s.jobs, Real: s.real, Seeds: s.seeds}
-	return s.document(ctx, tree, passes.NotStarted(job), time.Now().UTC())
+	return s.writeDocument(s.document(ctx, tree, passes.NotStarted(job), time.Now().UTC()))
 }
 
-// document writes what -json asks for.
-func (s *session) document(ctx context.Context, tree *labtree.Tree, report *passes.Report, started time.Time) error {
+// document returns what -json asks for, or nil without that flag.
+func (s *session) document(ctx context.Context, tree *labtree.Tree, report *passes.Report, started time.Time) *passes.Document {
 	if *s.documented = true; s.json == "" {
 		return nil
 	}
-	d := report.Document(passes.Document{
+	return report.Document(passes.Document{
 		Tool: passes.Tool{Name: "labrun", Version: cli.Version(), Go: runtime.Version()},
 		Lab:  passes.Lab{Dir: cmp.Or(tree.Origin, tree.Dir), Year: tree.Year, Package: s.pkg},
 		Impl: s.impl, Flags: s.args, Started: started, Interrupted: ctx.Err() != nil,
 	})
-	if s.json == "-" {
+}
+
+func (o *options) writeDocument(d *passes.Document) error {
+	switch o.json {
+	case "":
+		return nil
+	case "-":
 		return d.Write(os.Stdout)
 	}
-	file, err := os.Create(s.json)
+	file, err := os.Create(o.json)
 	if err != nil {
 		return fmt.Errorf("-json: %w", err)
 	}

@@ -66,7 +66,7 @@ func (p *Program) Once(ctx context.Context, test string, settings ...string) Out
 	if p.Profiles != "" {
 		cmd.Args = append(cmd.Args, "-test.cpuprofile="+filepath.Join(p.Profiles, filepath.Base(said.Name())))
 	}
-	var output limited
+	var output Limited
 	cmd.Stdout, cmd.Stderr = &output, &output
 	end := cmd.Cancel
 	cmd.Cancel = func() error {
@@ -107,8 +107,8 @@ const stopGrace = time.Second
 const panicked = 2
 
 // read completes the outcome from the process's output, status file and exit status.
-func (o *Outcome) read(output *limited, status string, err error, p *Program) {
-	all := symbolize(output.bytes())
+func (o *Outcome) read(output *Limited, status string, err error, p *Program) {
+	all := symbolize(output.Bytes())
 	o.Output, o.Timed = splitStamps(filter(all))
 	o.Dropped = output.dropped
 	if p.Real {
@@ -156,14 +156,14 @@ const (
 	tailLimit = 15 << 20
 )
 
-// limited keeps both ends of what is written to it.
-type limited struct {
+// Limited keeps both ends of what is written to it.
+type Limited struct {
 	head, tail []byte // tail is a ring once it is full
 	next       int    // the oldest byte of a full ring
 	dropped    int
 }
 
-func (l *limited) Write(p []byte) (int, error) {
+func (l *Limited) Write(p []byte) (int, error) {
 	n := len(p)
 	room := min(n, headLimit-len(l.head))
 	l.head = append(l.head, p[:room]...)
@@ -183,7 +183,8 @@ func (l *limited) Write(p []byte) (int, error) {
 	return n, nil
 }
 
-func (l *limited) bytes() []byte {
+// Bytes returns what is kept, with a line in place of the dropped middle.
+func (l *Limited) Bytes() []byte {
 	all := append([]byte{}, l.head...)
 	if l.dropped > 0 {
 		all = fmt.Appendf(all, "\nlabrun: %d bytes of output are dropped here\n", l.dropped)

@@ -435,7 +435,7 @@ func TestCompileErrorsArePassedOn(t *testing.T) {
 // Of endless output both ends are kept, whatever the sizes it comes in.
 func TestOutputIsLimited(t *testing.T) {
 	for _, size := range []int{1 << 19, 3<<20 + 1, 20 << 20} {
-		var l limited
+		var l Limited
 		var all []byte
 		for i := range 40<<20/size + 1 {
 			part := bytes.Repeat([]byte{byte('a' + i%26)}, size)
@@ -446,13 +446,13 @@ func TestOutputIsLimited(t *testing.T) {
 		}
 		notice := fmt.Sprintf("\nlabrun: %d bytes of output are dropped here\n", len(all)-headLimit-tailLimit)
 		want := string(all[:headLimit]) + notice + string(all[len(all)-tailLimit:])
-		if got := string(l.bytes()); got != want {
+		if got := string(l.Bytes()); got != want {
 			t.Errorf("writes of %d: kept %d bytes, want %d", size, len(got), len(want))
 		}
 	}
-	var l limited
+	var l Limited
 	_, _ = l.Write([]byte("short"))
-	if got := string(l.bytes()); got != "short" {
+	if got := string(l.Bytes()); got != "short" {
 		t.Errorf("got %q", got)
 	}
 }

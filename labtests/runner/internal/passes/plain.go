@@ -1,0 +1,119 @@
+package passes
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"pontoon.dev/labrun/internal/passes/failure"
+	"pontoon.dev/labrun/internal/virtual"
+)
+
+// GoTest says whether plain go test must confirm a job in which nothing fails.
+type GoTest int
+
+const (
+	GoTestNotNeeded GoTest = iota // none of the tested code is the user's
+	GoTestFollows
+	GoTestSkipped // the user has left it out
+)
+
+// FailLine matches go test's verdict on a failed test. It may follow output that lacks a newline.
+var FailLine = regexp.MustCompile(`--- FAIL: (Test[^\s/]*) \(`)
+
+var (
+	packageVerdict = regexp.MustCompile(`^(PASS|FAIL|exit status \d+|(ok  |FAIL)\t.*)\n$`)
+	packageTimeout = regexp.MustCompile(`panic: test timed out after (\S+)\n(?:\trunning tests:\n\t\t(.*))?`)
+)
+
+// maxLineBytes limits the memory for output without newlines.
+const maxLineBytes = 1 << 16
+
+// PlainView is a writer for the output of go test. It passes on the lab's own lines, and summarizes each failure.
+type PlainView struct {
+	Out     io.Writer
+	GoRoot  string
+	Verbose bool // pass on all output
+
+	Failed []string // the names of the failed tests
+
+	log       virtual.Limited
+	test      virtual.Limited // the output of the current test
+	isFailing bool            // test has a verdict, and its messages may follow
+	partial   []byte
+}
+
+func (v *PlainView) Write(p []byte) (int, error) {
+	_, _ = v.log.Write(p)
+	for line := range bytes.Lines(p) {
+		v.partial = append(v.partial, line...)
+		if bytes.HasSuffix(line, []byte("\n")) || len(v.partial) > maxLineBytes {
+			v.addLine(string(v.partial))
+			v.partial = v.partial[:0]
+		}
+	}
+	return len(p), nil
+}
+
+func (v *PlainView) addLine(line string) {
+	if v.isFailing && !strings.HasPrefix(line, "    ") {
+		v.summarize(&virtual.Outcome{Verdict: virtual.Fail, Ended: true, Output: v.test.Bytes()})
+	}
+	if packageVerdict.MatchString(line) {
+		return
+	}
+	verdict := FailLine.FindStringSubmatchIndex(line)
+	switch {
+	case v.Verbose, isLabLine(line):
+		fmt.Fprint(v.Out, line)
+	case verdict != nil:
+		fmt.Fprint(v.Out, line[verdict[0]:])
+	}
+	switch {
+	case verdict != nil:
+		v.isFailing = true
+		if name := line[verdict[2]:verdict[3]]; !slices.Contains(v.Failed, name) {
+			v.Failed = append(v.Failed, name)
+		}
+	case strings.Contains(line, passedMark):
+		v.test = virtual.Limited{}
+	case !isLabLine(line):
+		_, _ = v.test.Write([]byte(line))
+	}
+}
+
+// summarize prints why the current test has failed, and forgets its output.
+func (v *PlainView) summarize(outcome *virtual.Outcome) {
+	v.test, v.isFailing = virtual.Limited{}, false
+	if v.Verbose {
+		return
+	}
+	for _, line := range first(failure.Fold(outcome, v.GoRoot).Lines, screenLines) {
+		fmt.Fprintln(v.Out, cut(line, maxWidth))
+	}
+}
+
+// Fail is called after go test has failed. It summarizes a crash, and prints the log's path and the command that
+// repeats the run. It returns that path, or "" if there is no log.
+func (v *PlainView) Fail(keeper *Keeper, name, repeat string) (log string) {
+	if len(v.partial) > 0 {
+		v.addLine(string(v.partial) + "\n")
+	}
+	rest := &virtual.Outcome{Verdict: virtual.Fail, Ended: v.isFailing, Output: v.test.Bytes()}
+	if timeout := packageTimeout.FindSubmatch(rest.Output); timeout != nil {
+		fmt.Fprintf(v.Out, "--- FAIL: go test has timed out after %s, in %s\n", timeout[1], timeout[2])
+		fmt.Fprintln(v.Out, "    labrun: the limit is for all selected tests together; if none of them hangs, test one part at a time")
+	} else if v.isFailing || v.Failed == nil || rest.How() == "panic" {
+		v.summarize(rest)
+	}
+	if path := keeper.Path("go-test-" + name + ".log"); path != "" && os.WriteFile(path, v.log.Bytes(), 0o666) == nil {
+		log = path
+		fmt.Fprintf(v.Out, "    labrun: full log in %s\n", log)
+	}
+	fmt.Fprintf(v.Out, "    labrun: repeat it with: %s\n", repeat)
+	return absolute(log)
+}
