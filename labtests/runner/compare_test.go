@@ -125,7 +125,7 @@ func TestEveryCommandStartsARaftAsItsHarnessDoes(t *testing.T) {
 	t.Parallel()
 	l := unusualLab(t)
 	traces := t.TempDir()
-	if _, words := l.must("test", "2C", "-strict", "-trace", traces); strings.Count(words, "\n") != 1 {
+	if _, words := l.must("test", "2C", "-virtual", "-strict", "-trace", traces); strings.Count(words, "\n") != 1 {
 		t.Errorf("labrun test warned: %s", words)
 	}
 	files, _ := filepath.Glob(filepath.Join(traces, "*.trace"))

@@ -71,7 +71,7 @@ func TestInstrumentThatDoesNotFitIsSwitchedOffAlone(t *testing.T) {
 			textbookRaft(t, 2026, filepath.Join(dir, "src", "raft1"))
 			return fixture.Drift{Texts: texts}.Apply(dir)
 		})
-		code, out, words := l.run(nil, "-impl", "own", "3A")
+		code, out, words := l.run(nil, "-virtual", "-impl", "own", "3A")
 		if code != 0 || strings.Count(words, "\n") != 2 || !strings.Contains(words, line) {
 			t.Errorf("%s: exit code %d\n%s%s", line, code, out, words)
 		}

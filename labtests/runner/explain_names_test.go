@@ -41,13 +41,13 @@ func TestRaftWithItsOwnNamesIsRead(t *testing.T) {
 		"PrevLogIndex", "Anchor", "PrevLogTerm", "AnchorAge", "LeaderCommit", "Settled",
 		"	rf.role = candidate\n", "	rf.role = candidate\n	rf.mu.Unlock()\n	rf.Start(\"inner\")\n	rf.mu.Lock()\n",
 	))
-	_, out, words := l.run(nil, "-impl", "own")
+	_, out, words := l.run(nil, "-virtual", "-impl", "own")
 	if want := "Raft.Canvass could not be read"; !strings.Contains(out, want) || strings.Contains(out, "AppendEntries could not") {
 		t.Errorf("want only the notice %q in\n%s%s", want, out, words)
 	}
 
 	dir := t.TempDir()
-	code, out, words := l.run(nil, "-impl", "own", "-trace", dir, "-fields", "RequestVote=Canvass")
+	code, out, words := l.run(nil, "-virtual", "-impl", "own", "-trace", dir, "-fields", "RequestVote=Canvass")
 	traces := keptTraces(t, dir)
 	if code != 0 || strings.Contains(out+words, "checked") || len(missingKinds(t, traces, trace.Make, trace.Propose, trace.Receive)) > 0 {
 		t.Fatalf("exit code %d\n%s%s", code, out, words)

@@ -45,12 +45,12 @@ func TestKeepPackagesSince2025(t *testing.T) {
 	for keep, passed := range map[string]int{
 		"kvraft": 3, "shardkv": 1, "shardkv,shardctrler": 1, "shardkv,shardgrp": 1, "shardkv,shardctrler,shardgrp": 1,
 	} {
-		if code, out, words := l.run(nil, "-keep", keep); code != 0 || strings.Count(out, "... Passed --") != passed {
+		if code, out, words := l.run(nil, "-virtual", "-keep", keep); code != 0 || strings.Count(out, "... Passed --") != passed {
 			t.Errorf("%s: exit code %d\n%s%s", keep, code, out, words)
 		}
 	}
 	for _, keep := range []string{"shardctrler", "shardgrp", "shardctrler,shardgrp"} {
-		if code, out, words := l.run(nil, "-part", "shardkv", "-keep", keep); code != 0 || strings.Count(out, "... Passed --") != 1 {
+		if code, out, words := l.run(nil, "-virtual", "-part", "shardkv", "-keep", keep); code != 0 || strings.Count(out, "... Passed --") != 1 {
 			t.Errorf("%s: exit code %d\n%s%s", keep, code, out, words)
 		}
 	}
@@ -100,7 +100,7 @@ func TestKeepAServiceWithSnapshotsOfItsOwn(t *testing.T) {
 				"persister, applyCh)\n", "persister, applyCh)\n\tif kv.rf.Store != persister || kv.rf.Me != me {\n\t\tpanic(\"wrong fields\")\n\t}\n",
 				"m.SnapshotValid && m.SnapshotIndex > kv.applied", "!m.CommandValid && m.CommandIndex > kv.applied", "kv.restore(m.Snapshot)", "kv.restore(m.Command.([]byte))"))
 	})
-	if code, out, words := l.run(nil, "-part", "kv", "-keep", "kvraft"); code != 0 || strings.Count(out, "... Passed --") != 2 {
+	if code, out, words := l.run(nil, "-virtual", "-part", "kv", "-keep", "kvraft"); code != 0 || strings.Count(out, "... Passed --") != 2 {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 }
@@ -139,7 +139,7 @@ func TestKeepAServiceWithWishes(t *testing.T) {
 			}
 			println("debugging", m.CommandIndex)
 `))
-	code, out, words := l.run(nil, "-part", "kv", "-keep", "kvraft")
+	code, out, words := l.run(nil, "-virtual", "-part", "kv", "-keep", "kvraft")
 	if code != 0 || strings.Count(out, "... Passed --") != 2 || strings.Contains(out, "debugging") || strings.Count(out, "more lines: -v prints them") != 2 {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
@@ -179,7 +179,7 @@ func TestKeepAServiceThatWaitsForItsSnapshot(t *testing.T) {
 		l := newLab(t, 2024, func(dir string) error {
 			return errors.Join(change(dir), os.WriteFile(filepath.Join(dir, "src", "kvraft", "more_test.go"), []byte(restartTest), 0o666))
 		})
-		if code, out, words := l.run(nil, "-run", "Restart4B", "-part", "kv", "-keep", "kvraft"); code != 0 {
+		if code, out, words := l.run(nil, "-virtual", "-run", "Restart4B", "-part", "kv", "-keep", "kvraft"); code != 0 {
 			t.Errorf("exit code %d\n%s%s", code, out, words)
 		}
 	}

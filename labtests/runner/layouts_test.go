@@ -94,7 +94,7 @@ func TestRearrangedCheckoutsRun(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := studentLab(t, c.year, c.change)
 			code, out, words := l.in(".", c.env, "test", "-run", "Smoke(.A|Election)")
-			if code != 0 || strings.Count(out, "... Passed --") != 1 || !strings.Contains(words, "testing the checkout's own Raft in ") || !strings.Contains(words, c.said) {
+			if code != 0 || strings.Count(out, "... Passed --") != 2 || !strings.Contains(words, "testing the checkout's own Raft in ") || !strings.Contains(words, c.said) {
 				t.Errorf("exit code %d\n%s%s", code, out, words)
 			}
 			l.checkUntouched()
@@ -183,7 +183,7 @@ func TestInstrumentsThatDoNotBuildAreSwitchedOff(t *testing.T) {
 	} {
 		l := studentLab(t, 2023, func(src string) error { return writeAll(src, files...) })
 		code, out, words := l.in(".", nil, "test", "2A")
-		if code != 0 || strings.Count(out, "... Passed --") != 1 || strings.Count(words, "\n") != 2 ||
+		if code != 0 || strings.Count(out, "... Passed --") != 2 || strings.Count(words, "\n") != 3 ||
 			!strings.Contains(words, "labrun: "+want+", because") || !strings.Contains(words, "the fault is labrun's") {
 			t.Errorf("%s: exit code %d\n%s%s", want, code, out, words)
 		}

@@ -124,7 +124,7 @@ func TestPluginOfPontoonsCore(t *testing.T) {
 	builds(t)
 	w := newWorkspace(t)
 	w.dir = filepath.Join(root(t), "labtests", "plugins", "pontoon")
-	w.expect(0, `\nPASS\n`, "test", "-verify", "-strict", "-run", "ReElection|FailAgree|Persist1|SnapshotInstallCrash")
+	w.expect(0, `\nPASS\n`, "test", "-virtual", "-verify", "-strict", "-run", "ReElection|FailAgree|Persist1|SnapshotInstallCrash")
 	w.expect(0, `\nPASS\n`, "test", "kvraft", "-virtual", "-run", "SnapshotRPC")
 }
 

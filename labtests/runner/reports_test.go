@@ -166,10 +166,10 @@ func TestAllRunsTheWrittenLabs(t *testing.T) {
 	l := textbookLab(t, 2023, "", "")
 	w := newWorkspace(t)
 	w.dir = l.dir
-	w.expect(0, `=== test raft\n(?s:.*)--- test raft: ok\n\n=== check\n(?s:.*)--- check: ok\n\ntest raft +ok\ncheck +ok\n(?s:.*)test kvraft +not written\n`, "all")
+	w.expect(0, `=== test raft\n(?s:.*)--- test raft: ok\n\n=== check\n(?s:.*)--- check: ok\n\ntest raft +ok\ncheck +ok\n(?s:.*)test kvraft +not written\n(?s:.*)PASS \[go test has not run\]\n`, "all", "-virtual")
 	w.expect(2, `labrun all runs every lab`, "all", "2A")
 
-	w.expect(0, `go tool pprof -top -cum cpu.prof\n`, "test", "-count", "2", "-cpuprofile", "cpu.prof")
+	w.expect(0, `go tool pprof -top -cum cpu.prof\n`, "test", "-virtual", "-count", "2", "-cpuprofile", "cpu.prof")
 	w.expect(2, `NoSuchTest`, "test", "-run", "NoSuchTest", "-cpuprofile", "cpu.prof") // keeps the profile
 	if profile := read(t, filepath.Join(w.dir, "cpu.prof")); !strings.HasPrefix(profile, "\x1f\x8b") {
 		t.Errorf("the profile is not compressed with gzip: %q", profile)

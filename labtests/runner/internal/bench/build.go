@@ -304,7 +304,7 @@ func (b *builder) keepingGo(work, program, before string) (string, error) {
 	dir := filepath.Join(work, "bin")
 	const format = `#!/bin/sh
 [ "$1" = test ] || exec %[1]s "$@"
-%[3]sexec %[1]s "$@" -c -o %[2]s
+%[3]sexec %[1]s "$@" -vet=off -c -o %[2]s
 `
 	script := fmt.Sprintf(format, shell.Quote(b.goPath), shell.Quote(program), before)
 	return dir, errors.Join(os.Mkdir(dir, 0o777), os.WriteFile(filepath.Join(dir, "go"), []byte(script), 0o777))
