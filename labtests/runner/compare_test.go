@@ -71,6 +71,43 @@ func TestCompareMovesOtherRaftsOutOfACheckoutThatFitsOnlyItsOwn(t *testing.T) {
 	}
 }
 
+func TestLibrariesRunInTheBundledLabForAnOldCheckout(t *testing.T) {
+	t.Parallel()
+	for command, year := range map[string]int{"compare": 2020, "bench": 2021} {
+		l := studentLab(t, year, nil)
+		code, out, words := l.in(".", nil, command, "-lab", l.dir, "-impl", "own,etcd", "-only", "^seq/3x2000x16$", "-repeats", "1", "-limit", "200ms")
+		report := strings.Join(strings.Fields(out), " ")
+		if code != 0 || !strings.Contains(report, "etcd ran in the bundled lab, because its adapter needs a lab of 2022") {
+			t.Errorf("labrun %s: exit code %d\n%s%s", command, code, out, words)
+		}
+		if !strings.Contains(report, "†: on another network") || strings.Contains(report, "The same for all") {
+			t.Errorf("labrun %s does not say that the networks differ:\n%s", command, out)
+		}
+		l.checkUntouched()
+	}
+}
+
+func TestRaftOfAnotherCheckoutIsOnAnotherNetwork(t *testing.T) {
+	t.Parallel()
+	l, other := studentLab(t, 2023, nil), studentLab(t, 2023, nil)
+	summary, d := l.compare("-impl", "own,"+other.dir, "-limit", "200ms")
+	if d.Implementations[0].Lab != "" || d.Implementations[1].Lab == "" || d.Moved != nil {
+		t.Errorf("got %+v, of which %v are moved", d.Implementations, d.Moved)
+	}
+	if !strings.Contains(summary, "on another network)") || strings.Contains(summary, "The same for all") {
+		t.Errorf("the report does not say that the networks differ: %s", summary)
+	}
+	other.checkUntouched()
+}
+
+func TestCompareNamesARaftThatRanInNoRow(t *testing.T) {
+	t.Parallel()
+	summary, _ := studentLab(t, 2020, nil).compare("-impl", "own", "-only", "/snap100$")
+	if !strings.Contains(summary, "own was not measured: none of the selected rows") {
+		t.Error(summary)
+	}
+}
+
 // unusualMake has the parameters in another order, needs an additional one and a file, and sends on applyCh.
 const unusualMake = `type ServerID int
 

@@ -94,7 +94,7 @@ func (d *Document) answerTo(q question, yours int) string {
 	for _, other := range d.references(r, yours) {
 		equal, commands := r.equalWork(other, yours)
 		if ratio, ok := equal.quotient(other, yours, q.key); ok && ratio.value > 0 {
-			clauses = append(clauses, q.words(shorten(d.Implementations[other].Name), ratio)+d.conditions(other, commands))
+			clauses = append(clauses, q.words(shorten(d.Implementations[other].Name), ratio)+d.conditions(r, yours, other, commands))
 		}
 	}
 	own := fmt.Sprintf("%s: %s %s", q.label, number(r.Cells[yours].Values[q.key]), q.unit)
@@ -116,12 +116,12 @@ func (q question) words(other string, ratio quotient) string {
 }
 
 // conditions says in parentheses if a ratio covers only the first commands, or two networks.
-func (d *Document) conditions(other, commands int) string {
+func (d *Document) conditions(r Row, yours, other, commands int) string {
 	var all []string
 	if commands > 0 {
 		all = append(all, "first "+english.Plural(commands, "command", ""))
 	}
-	if slices.Contains(d.Moved, other) {
+	if !d.isSameNetwork(r, yours, other) {
 		all = append(all, otherNetwork)
 	}
 	if all == nil {

@@ -14,9 +14,13 @@ import (
 func (d *Document) Benchfmt(w io.Writer) error {
 	out := benchfmt.NewWriter(w)
 	for i, impl := range d.Implementations {
-		config := []benchfmt.Config{{Key: "impl", Value: []byte(impl.Name), File: true}}
 		for _, s := range d.Sections {
 			for _, r := range s.Rows {
+				column := impl.Name
+				if lab := d.labOf(r, i); lab != "" {
+					column += " (in " + lab + ")"
+				}
+				config := []benchfmt.Config{{Key: "impl", Value: []byte(column), File: true}}
 				for _, values := range r.Cells[i].runValues(s.Figures) {
 					name := benchfmt.Name("Raft/" + strings.ReplaceAll(r.Name, " ", "_"))
 					if err := out.Write(&benchfmt.Result{Config: config, Name: name, Iters: 1, Values: values}); err != nil {

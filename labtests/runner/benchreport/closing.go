@@ -26,6 +26,16 @@ func (d *Document) closing(w io.Writer) {
 	}
 }
 
+// notCompared returns the names of the implementations that have no run.
+func (d *Document) notCompared() (names []string) {
+	for i, impl := range d.Implementations {
+		if !d.HasRun(i) {
+			names = append(names, impl.Name)
+		}
+	}
+	return names
+}
+
 // writeAdvantages writes the main ratios. A higher ratio is always better for the first implementation.
 func (d *Document) writeAdvantages(w io.Writer) {
 	var lines []string
@@ -47,6 +57,9 @@ func (d *Document) writeAdvantages(w io.Writer) {
 	fmt.Fprintln(w)
 	wrap(w, "", fmt.Sprintf("Summary: %s against each of the others. A ratio above 1 means that %[1]s is better. %s",
 		d.Implementations[0].Name, d.load()))
+	if names := d.notCompared(); names != nil {
+		wrap(w, "  ", "Not compared: "+strings.Join(names, ", ")+" (see above).")
+	}
 	for _, line := range lines {
 		wrap(w, "  ", line)
 	}
@@ -79,8 +92,7 @@ func (d *Document) advantages(r Row, f Figure) (ratios []string) {
 		if why := r.Cells[0].whyNoRatio(); why != "" {
 			return []string{"no verdict, because " + shorten(d.Implementations[0].Name) + " " + why}
 		}
-		isSameNetwork := slices.Contains(d.Moved, 0) == slices.Contains(d.Moved, other)
-		ratios = append(ratios, r.advantage(other, shorten(d.Implementations[other].Name), f, isSameNetwork))
+		ratios = append(ratios, r.advantage(other, shorten(d.Implementations[other].Name), f, d.isSameNetwork(r, 0, other)))
 	}
 	return ratios
 }
@@ -92,9 +104,6 @@ func advantageCells(other int, f Figure) (above, below int) {
 	}
 	return other, 0
 }
-
-// otherNetwork marks a ratio between a Raft in the user's checkout and one in the bundled lab.
-const otherNetwork = "on another network"
 
 func (r Row) advantage(other int, name string, f Figure, isSameNetwork bool) string {
 	if why := r.Cells[other].whyNoRatio(); why != "" {

@@ -26,7 +26,7 @@ type Document struct {
 	Sections        []Section        `json:"sections"`
 
 	CPUModel string   `json:"cpu_model,omitempty"` // see CPUModel
-	Notes    []string `json:"notes,omitempty"`     // a sentence for each implementation that is left out or unfinished
+	Notes    []string `json:"notes,omitempty"`     // a sentence for each implementation that is left out, moved or unfinished
 	Yours    []int    `json:"yours,omitempty"`     // the places in Implementations of the user's own Rafts
 	Moved    []int    `json:"moved,omitempty"`     // the places of those that ran in the bundled lab, and not in the user's checkout
 }
@@ -38,6 +38,8 @@ const Format = 2
 type Implementation struct {
 	Name  string `json:"name"`
 	About string `json:"about"` // what it is, and with which settings it runs
+	// Lab is the directory of the checkout in which it ran, if it is the Raft of another checkout than the benchmark's.
+	Lab string `json:"lab,omitempty"`
 	// Failure is why one of its programs could not be compiled. Rows that need
 	// that program are not run.
 	Failure string `json:"failure,omitempty"`

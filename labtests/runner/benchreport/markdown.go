@@ -11,7 +11,7 @@ import (
 // has a column if it ran in the section. The first such implementation is compared with the others.
 func (d *Document) Markdown(w io.Writer) {
 	fmt.Fprintf(w, "%s.\n", strings.Replace(d.head(), ": ", ":\n", 1)) // too long for one line of a page
-	for _, note := range d.Notes {
+	for _, note := range d.notes() {
 		fmt.Fprintf(w, "\n%s\n", note)
 	}
 	for _, s := range d.Sections {
@@ -55,7 +55,7 @@ func (d *Document) markdownTable(w io.Writer, s Section, shown []int) {
 				line = append(line, r.Cells[i].markdown(f))
 			}
 			for _, i := range shown[1:] {
-				line = append(line, cmp.Or(r.ratio(shown[0], i, f.Key), "–"))
+				line = append(line, cmp.Or(d.ratio(r, shown[0], i, f.Key), "–"))
 			}
 			markdownLine(w, line)
 			name = ""

@@ -17,7 +17,6 @@ var pageTemplate = template.Must(template.New("page.html.tmpl").Funcs(template.F
 	},
 	"css":  func(text string) template.CSS { return template.CSS(text) },
 	"code": func(text string) template.JS { return template.JS(withoutMap(text)) },
-	"cell": pageCellOf,
 }).ParseFS(pageFiles, "page.html.tmpl"))
 
 // withoutMap removes the line that sends a debugger for a file that is not there.
@@ -26,12 +25,21 @@ func withoutMap(text string) string {
 	return before
 }
 
+// pageData is the template's data.
+type pageData struct {
+	*Document
+	Head, Legend string
+	Standings    []Standing
+	Failures     []Failure
+}
+
 // pageCell is what the table under a plot shows in a cell.
 type pageCell struct{ Class, Text, Ratio, Why string }
 
-func pageCellOf(f Figure, r Row, i int) pageCell {
+// Cell returns the table cell of implementation i.
+func (d pageData) Cell(f Figure, r Row, i int) pageCell {
 	c := r.Cells[i]
-	p := pageCell{Text: c.text(f), Ratio: r.ratio(i, 0, f.Key)}
+	p := pageCell{Text: c.text(f), Ratio: d.ratio(r, i, 0, f.Key)}
 	q, compared := r.quotient(i, 0, f.Key)
 	switch _, ok := c.value(f.Key); {
 	case !ok && c.Runs == 0:
@@ -47,10 +55,5 @@ func pageCellOf(f Figure, r Row, i int) pageCell {
 // HTML writes the page: plots, and under each of them the table of its figures.
 // Everything it needs is in it.
 func (d *Document) HTML(w io.Writer) error {
-	return pageTemplate.Execute(w, struct {
-		*Document
-		Head, Legend string
-		Standings    []Standing
-		Failures     []Failure
-	}{d, d.head(), strings.Join(append([]string{d.legend()}, d.Notes...), " "), d.Standings(), d.Failures()})
+	return pageTemplate.Execute(w, pageData{d, d.head(), strings.Join(append([]string{d.legend()}, d.notes()...), " "), d.Standings(), d.Failures()})
 }

@@ -93,5 +93,5 @@ func (d *Document) textbookRemark(r Row, yours int) string {
 		ending = ", and timed out"
 	}
 	return fmt.Sprintf("For comparison, the textbook Raft, which is written in the usual student style, took %s ms for a command%s%s.",
-		rounded(latency), d.conditions(textbook, commands), ending)
+		rounded(latency), d.conditions(r, yours, textbook, commands), ending)
 }

@@ -35,7 +35,7 @@ func (d *Document) Standings() []Standing {
 			st := Standing{Section: s.ID, Figure: f.Name}
 			for _, r := range s.Rows {
 				if !strings.HasPrefix(r.Name, sumPrefix) {
-					st.add(r, f)
+					st.add(d, r, f)
 				}
 			}
 			if st.Won+st.Even+len(st.Lost) > 0 {
@@ -46,14 +46,14 @@ func (d *Document) Standings() []Standing {
 	return all
 }
 
-func (st *Standing) add(r Row, f Figure) {
+func (st *Standing) add(d *Document, r Row, f Figure) {
 	switch result := r.againstBest(f); result.verdict {
 	case won:
 		st.Won++
 	case tied:
 		st.Even++
 	case lost:
-		st.Lost = append(st.Lost, r.Name+" "+result.loss)
+		st.Lost = append(st.Lost, r.Name+" "+d.marked(result.loss, r, 0, result.other))
 		st.Far++
 	}
 }
@@ -63,6 +63,7 @@ type outcome struct {
 	verdict verdict
 	loss    string  // if it lost: its value as a multiple of the other's, or "failed"
 	margin  float64 // if it lost: the factor by which the other is better
+	other   int     // the implementation that decided it
 }
 
 // advantage prints a loss as a ratio below 1, whichever way the metric points.
@@ -79,6 +80,7 @@ func (r Row) againstBest(f Figure) outcome {
 	for other := 1; other < len(r.Cells); other++ {
 		if o := r.against(other, f); o.verdict > worst.verdict || o.margin > worst.margin {
 			worst = o
+			worst.other = other
 		}
 	}
 	return worst

@@ -29,7 +29,7 @@ func (d *Document) Summary(w io.Writer) {
 	wrap(w, "", d.head())
 	for n, i := range d.Implementations {
 		sentence, _, _ := strings.Cut(i.About, ". ")
-		if len(d.runsOf(n)) == 0 {
+		if !d.HasRun(n) {
 			sentence = "not run"
 		}
 		wrap(w, "  ", i.Name+": "+strings.TrimSuffix(sentence, ".")+".")
@@ -57,7 +57,7 @@ func (d *Document) Summary(w io.Writer) {
 	for i := range d.Implementations {
 		wrap(w, "", d.testResult(i))
 	}
-	for _, note := range d.Notes {
+	for _, note := range d.notes() {
 		wrap(w, "", note)
 	}
 	for _, f := range d.Failures() {
@@ -108,7 +108,7 @@ func (d *Document) rowTable(r Row, figures []Figure) string {
 		name := "  " + shorten(d.Implementations[i].Name)
 		above, below := advantageCells(i, figures[0])
 		equal, _ := r.equalWork(above, below)
-		line := []string{name, fmt.Sprint(c.Runs), c.markdown(figures[0]), equal.ratio(above, below, figures[0].Key)}
+		line := []string{name, fmt.Sprint(c.Runs), c.markdown(figures[0]), d.ratio(equal, above, below, figures[0].Key)}
 		for _, f := range figures[1:] {
 			line = append(line, strings.TrimPrefix(c.text(f), "TO "))
 		}
@@ -126,7 +126,7 @@ func (d *Document) rowVerdict(r Row, figures []Figure) string {
 		result := r.againstBest(f)
 		name := cmp.Or(shortNames[f.Key], f.Name)
 		if result.verdict == lost {
-			name += " (" + result.advantage() + ")"
+			name += " (" + d.marked(result.advantage(), r, 0, result.other) + ")"
 		}
 		metrics[result.verdict] = append(metrics[result.verdict], name)
 	}

@@ -20,7 +20,7 @@ func (d *Document) Text(w io.Writer) {
 		}
 		fmt.Fprintf(w, "  %s: %s\n", i.Name, i.About)
 	}
-	for _, note := range d.Notes {
+	for _, note := range d.notes() {
 		fmt.Fprintln(w, note)
 	}
 	fmt.Fprintln(w, d.legend())
@@ -96,6 +96,9 @@ func (d *Document) runsOf(implementation int) (counts []int) {
 	return counts
 }
 
+// HasRun reports whether an implementation ran in any row.
+func (d *Document) HasRun(implementation int) bool { return len(d.runsOf(implementation)) > 0 }
+
 // absent are the implementations of which nothing ran in a section.
 func (d *Document) absent(s Section) []string {
 	var names []string
@@ -126,7 +129,7 @@ func (d *Document) table(w io.Writer, s Section) {
 			}
 			line := []string{name, d.Implementations[i].Name, c.runs()}
 			for _, f := range s.Figures {
-				line = append(line, c.text(f), r.ratio(i, 0, f.Key))
+				line = append(line, c.text(f), d.ratio(r, i, 0, f.Key))
 			}
 			lines = append(lines, line)
 			name = ""

@@ -66,7 +66,8 @@ type implementation struct {
 	tests    map[string]string  // the lab's, by testName
 	dirs     map[program]string // where its processes run, if not in the builder's directory
 
-	output string // of its failed build
+	output   string // of its failed build
+	whyMoved string // why it is measured in the bundled lab, and not in the user's checkout; empty if it is not
 
 	isUsers  bool // it is the user's Raft, and not one that labrun provides
 	implied  bool // it is the checkout's own Raft, which -impl does not name
@@ -92,8 +93,7 @@ type builder struct {
 	built      map[string]string // programs that several implementations need
 	log        io.Writer
 
-	mayMove bool     // a Raft of labrun's that does not work in tree is measured in the bundled lab
-	notes   []string // a sentence for each that was
+	mayMove bool // a Raft of labrun's that fails to build or start in tree is measured in the bundled lab
 }
 
 // newBuilder finds the tools, and the tree at lab: Pontoon's own if that is "".
@@ -197,7 +197,7 @@ func (b *builder) buildAll(ctx context.Context, impl *implementation, sections [
 		if err != nil {
 			why = errors.Unwrap(err).Error()
 		}
-		err = b.moveToBundledLab(ctx, impl, sections, "it does not build in this checkout: "+why)
+		err = b.rebuildInBundledLab(ctx, impl, sections, "it does not build in this checkout: "+why)
 	}
 	if impl.Failure != "" {
 		fmt.Fprintf(b.log, "%s does not build:\n%s\n", impl.Name, impl.output)

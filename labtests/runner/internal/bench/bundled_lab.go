@@ -11,8 +11,8 @@ import (
 	"pontoon.dev/labrun/internal/labtree"
 )
 
-// A student may change the harness or labrpc so that only their own Raft fits. labrun compare then measures
-// the other Rafts in the bundled lab, so that there are still ratios.
+// A checkout may be too old for a library, or a student may have changed the harness or labrpc so that only
+// their own Raft fits. The other Rafts are then measured in the bundled lab, so that there are still ratios.
 
 // canMove reports whether the user's checkout may be what has made an implementation fail.
 func (b *builder) canMove(impl *implementation) bool {
@@ -21,19 +21,39 @@ func (b *builder) canMove(impl *implementation) bool {
 	return b.mayMove && impl.tree == b.tree && !impl.isUsers && !isUnfetched && !lacksLibrary
 }
 
-// moveToBundledLab builds an implementation in the bundled lab, and notes why.
-func (b *builder) moveToBundledLab(ctx context.Context, impl *implementation, sections []section, why string) error {
+// moveToBundledLab places an implementation in the bundled lab, and records why.
+func (b *builder) moveToBundledLab(impl *implementation, why string) error {
 	bundled, err := labtree.Find(bundledLab(b.root))
-	if err == nil {
-		err = impl.placeIn(bundled)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = b.buildPrograms(ctx, impl, sections)
+	impl.whyMoved = why
+	return impl.placeIn(bundled)
+}
+
+// rebuildInBundledLab moves an implementation that has failed in the user's checkout, and builds it again.
+func (b *builder) rebuildInBundledLab(ctx context.Context, impl *implementation, sections []section, why string) error {
+	if err := b.moveToBundledLab(impl, why); err != nil {
+		return err
 	}
-	if err == nil && impl.Failure == "" {
-		b.notes = append(b.notes, fmt.Sprintf("%s ran in the bundled lab, because %s", impl.Name, why))
+	return b.buildPrograms(ctx, impl, sections)
+}
+
+// recordLabs says in the document which of its implementations ran in another lab than the benchmark's.
+func (b *builder) recordLabs(impls []*implementation, d *benchreport.Document) {
+	for i, impl := range impls {
+		switch {
+		case !d.HasRun(i):
+		case impl.whyMoved != "":
+			d.Moved = append(d.Moved, i)
+			d.Notes = append(d.Notes, fmt.Sprintf("%s ran in the bundled lab, because %s.", impl.Name, strings.TrimSuffix(impl.whyMoved, ".")))
+		case impl.tree.Src != b.tree.Src:
+			d.Implementations[i].Lab = impl.tree.Src
+		}
 	}
-	return err
+	if d.HasSeveralNetworks() {
+		dropClaimOfOneNetwork(d)
+	}
 }
 
 // dropClaimOfOneNetwork corrects the sections' terms for a document whose Rafts ran in different labs.

@@ -49,8 +49,8 @@ implements pontoon_lab.h, or a directory:
   a package raft, which is put into the lab;
   another lab checkout, whose Raft is measured in that checkout.
 The first is compared with the others. The command fails if the first does not
-build or fails a row; failures of the others are listed in the report, and so are
-those that cannot run in the lab's year.
+build or fails a row; failures of the others are listed in the report. One that
+cannot run in the lab's year runs in the bundled lab. Ratios between two labs are marked.
 
 `
 
@@ -193,13 +193,12 @@ func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 		CPUs: runtime.NumCPU(), CPUModel: benchreport.CPUModel(), Quick: o.quick, Notes: notes,
 	}
 	err = b.measure(ctx, impls, rows, o, d)
-	d.Notes = append(d.Notes, b.notes...)
 	if ctx.Err() != nil {
 		d.Notes = append(d.Notes, "The measurement was interrupted, so this report is incomplete.")
 	}
 	for i, impl := range impls {
-		if !impl.isUsers && impl.tree != b.tree {
-			d.Moved = append(d.Moved, i)
+		if err == nil && impl.Failure == "" && !d.HasRun(i) {
+			d.Notes = append(d.Notes, impl.Name+" was not measured: none of the selected rows is for this Raft in its lab.")
 		}
 		if impl.isUsers {
 			d.Yours = append(d.Yours, i)
@@ -209,8 +208,6 @@ func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 		}
 		d.Implementations = append(d.Implementations, impl.Implementation)
 	}
-	if len(d.Moved) > 0 {
-		dropClaimOfOneNetwork(d)
-	}
+	b.recordLabs(impls, d)
 	return d, err
 }

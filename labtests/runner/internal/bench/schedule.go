@@ -135,7 +135,7 @@ func (b *builder) measure(
 		cannotStart := !done.started[t.implementation] && run.Values == nil
 		if cannotStart && ctx.Err() == nil && b.canMove(impl) {
 			o.hasFirstFailed = o.hasFirstFailed || t.implementation == 0
-			if err := b.moveToBundledLab(ctx, impl, sections, "it FAILED in this checkout: "+run.Failure); err != nil {
+			if err := b.rebuildInBundledLab(ctx, impl, sections, "it FAILED in this checkout: "+run.Failure); err != nil {
 				return err
 			}
 			if impl.can(t.row) {

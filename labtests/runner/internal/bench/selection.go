@@ -20,7 +20,7 @@ func nestedLab(lab string) (string, error) {
 	return cmp.Or(nested, lab), err
 }
 
-// selectImplementations returns the implementations to measure, and a sentence for each that is left out.
+// selectImplementations returns the implementations to measure, each in a lab that it can run in, and notes for the report.
 func (b *builder) selectImplementations(o *options) (impls []*implementation, notes []string, err error) {
 	names := o.impls
 	if o.addOwn {
@@ -40,14 +40,16 @@ func (b *builder) selectImplementations(o *options) (impls []*implementation, no
 			impl.About = fmt.Sprintf("the checkout's own Raft, in %s (%s).", b.tree.Raft, b.tree.Edition())
 		}
 		impl.deferred = o.short && i > 0 && name == plugin.TiKV // its first build takes minutes
-		switch why := impl.obstacle(); {
-		case why == "":
-			impls = append(impls, impl)
-		case i == 0:
-			return nil, nil, fmt.Errorf("-impl %s: %s: put another implementation first", name, why)
-		default:
-			notes = append(notes, fmt.Sprintf("%s is left out: %s.", impl.Name, why))
+		if impl.implied && !impl.tree.Written() {
+			notes = append(notes, impl.Name+" is left out: its Raft is unfinished: like the course's skeleton, it sends no RPCs.")
+			continue
 		}
+		if why := impl.obstacle(); why != "" {
+			if err := b.moveToBundledLab(impl, why); err != nil {
+				return nil, nil, err
+			}
+		}
+		impls = append(impls, impl)
 	}
 	return impls, notes, nil
 }

@@ -23,15 +23,18 @@ func labOf(t *testing.T, year int) string {
 	return lab
 }
 
+// A star marks an implementation that runs in the bundled lab.
 func TestSelectionInACheckout(t *testing.T) {
 	for _, c := range []struct {
 		year             int
 		written          bool
 		args, want, note string
 	}{
-		{2017, true, "", "pontoon mine", "textbook is left out: it needs the labgob"},
-		{2020, true, "", "pontoon mine textbook", "tikv is left out: a shared library needs a lab of 2021"},
-		{2021, true, "", "pontoon mine tikv textbook", "etcd is left out: its adapter needs a lab of 2022"},
+		{2017, true, "", "pontoon mine etcd* tikv* textbook*", ""},
+		{2018, true, "", "pontoon mine etcd* tikv* textbook", ""},
+		{2020, true, "", "pontoon mine etcd* tikv* textbook", ""},
+		{2020, true, "-impl hashicorp,own", "hashicorp* own", ""},
+		{2021, true, "", "pontoon mine etcd* tikv textbook", ""},
 		{2026, true, "", "pontoon mine etcd tikv textbook", ""},
 		{2023, false, "", "pontoon etcd tikv textbook", "mine is left out: its Raft is unfinished"},
 		{2023, true, "-impl etcd,pontoon", "etcd pontoon", ""},
@@ -52,7 +55,11 @@ func TestSelectionInACheckout(t *testing.T) {
 		impls, notes, err := b.selectImplementations(o)
 		var names []string
 		for _, impl := range impls {
-			names = append(names, impl.Name)
+			name := impl.Name
+			if impl.tree.Src != b.tree.Src {
+				name += "*"
+			}
+			names = append(names, name)
 		}
 		if err != nil || strings.Join(names, " ") != c.want || !strings.Contains(strings.Join(notes, "\n"), c.note) {
 			t.Errorf("%+v: got %q, %q, %v", c, names, notes, err)

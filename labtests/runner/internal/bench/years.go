@@ -39,8 +39,6 @@ func (impl *implementation) obstacle() string {
 		return pluginObstacle(tree)
 	case impl.Name == textbook:
 		return textbookObstacle(tree)
-	case impl.implied && !tree.Written():
-		return "its Raft is unfinished: like the course's skeleton, it sends no RPCs"
 	default:
 		return ""
 	}
