@@ -218,7 +218,7 @@ func checkGroups(r model.Run, path *service.Path) []Finding {
 		last, ended = model.NewCluster(r).LastAction()
 	}
 	for _, g := range groups {
-		own := model.NewRun(g.Trace, 0, len(g.Trace.Events))
+		own := model.WholeRun(g.Trace)
 		own.Output, own.EndedElsewhere = r.Output, ended && last.Group != g.Number
 		own.Service, own.Outlined = r.Service, r.Outlined
 		found := checkGroup(own, path)

@@ -22,7 +22,7 @@ type violation struct {
 	highest uint64 // the highest index that any command had until then
 }
 
-// violations collects every violation in a test.
+// violations collects the violations in a test.
 type violations struct {
 	all     map[string][]violation // by the rule's ID
 	highest uint64
@@ -34,8 +34,16 @@ func (b *violations) update(e model.Step) {
 	}
 }
 
+// keptViolations is how many of the first and of the last violations of a rule are kept. A Raft may break a rule with
+// each event.
+const keptViolations = 5000
+
 func (b *violations) add(e model.Step, f Finding) {
-	b.all[f.Rule.ID] = append(b.all[f.Rule.ID], violation{e, f, b.highest})
+	all := b.all[f.Rule.ID]
+	if len(all) == 3*keptViolations {
+		all = slices.Delete(all, keptViolations, 2*keptViolations)
+	}
+	b.all[f.Rule.ID] = append(all, violation{e, f, b.highest})
 }
 
 // rank orders the first violation of each rule by its relation to the failure, and adds the hints.
@@ -137,8 +145,7 @@ func reachedService(c *model.Cluster, b violation, path *service.Path) bool {
 		return false
 	}
 	repeated := repeatsEntry(c, b.Step)
-	started := func(e trace.Event) bool { return e.Kind == trace.Propose && e.Flag && e.Index == b.Index-1 }
-	if before := c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: b.Index - 1}]; b.Rule.Is(rules.ApplyOrder) && !repeated && before.Event == nil && !slices.ContainsFunc(c.Events, started) {
+	if before := c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: b.Index - 1}]; b.Rule.Is(rules.ApplyOrder) && !repeated && before.Event == nil && !c.WasStarted(b.Index-1) {
 		return false // the gap is an entry of Raft's own, which no server delivers
 	}
 	return path.Contains(b.Step, decode.Owner(b.Event), b.highest, b.Rule.Is(rules.ApplyOrder), repeated)
@@ -357,7 +364,7 @@ func mayBlockProgress(c *model.Cluster, b violation) bool {
 // If none had, going back to the older term cannot have replaced any entry.
 func superseded(c *model.Cluster, b violation) bool {
 	old, _, _ := concerns(c, b.Step)
-	return slices.ContainsFunc(slices.Collect(maps.Values(c.Leaders)), func(r *model.Leadership) bool { return r.Term > old && r.Pos < b.Pos })
+	return c.Superseded(old, b.Pos)
 }
 
 // repeatsEntry reports whether e delivers the command that was delivered at its index before.

@@ -85,18 +85,20 @@ func (u *usage) compare(started map[uint64]uint64) (from0, from1 int) {
 
 // indexEvidence is what a test's messages and calls show about its indexes.
 type indexEvidence struct {
-	prev, lastLog    usage
-	started          map[uint64]uint64 // by term: the highest index that Start returned
-	highest, commit  uint64            // the highest index that Start returned, and the highest leaderCommit
-	followed         uint64            // the highest index that a server applied which had never led
-	installed, saved []uint64          // the indexes of the snapshots that were sent, and that services took
-	negativeCommit   bool
-	commitAhead      bool // leaderCommit was 1 before any entry existed
-	relative         bool // an entry had index 0 after its server's log was compacted
+	prev, lastLog   usage
+	started         map[uint64]uint64 // by term: the highest index that Start returned
+	highest, commit uint64            // the highest index that Start returned, and the highest leaderCommit
+	followed        uint64            // the highest index that a server applied which had never led
+	installed       []uint64          // the indexes of the snapshots that were sent
+	saved           map[uint64]bool   // the indexes of the snapshots that services took
+	negativeCommit  bool
+	commitAhead     bool // leaderCommit was 1 before any entry existed
+	relative        bool // an entry had index 0 after its server's log was compacted
 }
 
 func collectIndexEvidence(events []trace.Event) *indexEvidence {
 	s := &indexEvidence{started: map[uint64]uint64{}, prev: usage{highest: map[uint64]uint64{}}, lastLog: usage{highest: map[uint64]uint64{}}}
+	s.saved = map[uint64]bool{}
 	compacted := map[int]time.Duration{} // when each server first had a snapshot
 	installs := map[uint64]uint64{}      // the terms of InstallSnapshot calls, by ID
 	led := map[int]bool{}
@@ -108,7 +110,7 @@ func collectIndexEvidence(events []trace.Event) *indexEvidence {
 		case e.Kind == trace.Receive && !led[e.Server]:
 			s.followed = max(s.followed, e.Index)
 		case e.Kind == trace.Enter && e.Text == "Snapshot":
-			compacted[e.Server], s.saved = cmp.Or(compacted[e.Server], e.At), append(s.saved, e.Index)
+			compacted[e.Server], s.saved[e.Index] = cmp.Or(compacted[e.Server], e.At), true
 		case e.Kind == trace.Reply && m != nil && installs[m.ID] > 0 && m.Term <= installs[m.ID]:
 			compacted[e.Peer] = cmp.Or(compacted[e.Peer], e.At)
 		case e.Kind != trace.Send || m == nil || !m.Known:
@@ -181,7 +183,7 @@ func (s *indexEvidence) lastLogMayCountFrom0(prevDoes bool) bool {
 
 // allSaved reports whether a service took each snapshot that was sent, after add is added to its index.
 func (s *indexEvidence) allSaved(add uint64) bool {
-	return !slices.ContainsFunc(s.installed, func(index uint64) bool { return !slices.Contains(s.saved, index+add) })
+	return !slices.ContainsFunc(s.installed, func(index uint64) bool { return !s.saved[index+add] })
 }
 
 // Normalize returns events whose indexes count from 1 and are not negative. A Start that returned no index

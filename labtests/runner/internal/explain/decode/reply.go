@@ -3,6 +3,7 @@ package decode
 import (
 	"regexp"
 	"slices"
+	"sort"
 	"time"
 
 	"pontoon.dev/go-shim/trace"
@@ -162,7 +163,7 @@ func (d *Decoded) appendEvidence(calls []*rpc, report func(k *rpc, accepted bool
 // candidate gets every vote.
 func (d *Decoded) voteEvidence(calls []*rpc, report func(k *rpc, accepted bool)) {
 	firstEntry := slices.IndexFunc(d.Events, func(e trace.Event) bool { return e.Kind == trace.Propose && e.Flag })
-	firstLeader := slices.IndexFunc(d.rpcs, func(k *rpc) bool { return d.Message(k.sent).Type == trace.AppendEntries })
+	electing := d.electingCall()
 	candidates := map[uint64]map[int]bool{}
 	for _, k := range calls {
 		term := d.Message(k.sent).Term
@@ -177,20 +178,27 @@ func (d *Decoded) voteEvidence(calls []*rpc, report func(k *rpc, accepted bool))
 		case reply.Term > request.Term, rivals[d.Events[k.sent].Peer]:
 			report(k, false)
 		case firstEntry >= 0 && k.replied > firstEntry:
-		case len(rivals) == 1, firstLeader >= 0 && d.elects(k, d.rpcs[firstLeader]):
+		case len(rivals) == 1, k == electing:
 			report(k, true)
 		}
 	}
 }
 
-// elects reports whether the reply to a RequestVote was the last one that its sender
-// received before it sent the given first AppendEntries.
-func (d *Decoded) elects(vote, first *rpc) bool {
-	leader := d.Events[first.sent].Server
-	before := func(k *rpc) bool {
-		return d.Events[k.sent].Server == leader && k.returned >= 0 && k.returned < first.sent
+// electingCall returns the call whose reply was the last that the first leader received before its first
+// AppendEntries, or nil.
+func (d *Decoded) electingCall() (last *rpc) {
+	at := slices.IndexFunc(d.rpcs, func(k *rpc) bool { return d.Message(k.sent).Type == trace.AppendEntries })
+	if at < 0 {
+		return nil
 	}
-	return before(vote) && !slices.ContainsFunc(d.rpcs, func(k *rpc) bool { return before(k) && k.returned > vote.returned })
+	first := d.rpcs[at].sent
+	for _, k := range d.rpcs[:at] {
+		before := d.Events[k.sent].Server == d.Events[first].Server && k.returned >= 0 && k.returned < first
+		if before && (last == nil || k.returned > last.returned) {
+			last = k
+		}
+	}
+	return last
 }
 
 // TermLag is how long a server may be in a new term before a message shows it.
@@ -214,8 +222,8 @@ func (d *Decoded) fillReplyTerms() {
 		}) && slices.ContainsFunc(calls, func(k *rpc) bool { return d.Message(k.replied).OK })
 		for _, k := range calls {
 			request, e := d.Message(k.sent), &d.Events[k.replied]
-			later := slices.IndexFunc(knows[e.Peer], func(s termSeen) bool { return s.term > request.Term })
-			stale := later >= 0 && knows[e.Peer][later].at <= e.At+TermLag
+			later := sort.Search(len(knows[e.Peer]), func(i int) bool { return knows[e.Peer][i].term > request.Term })
+			stale := later < len(knows[e.Peer]) && knows[e.Peer][later].at <= e.At+TermLag
 			if e.Message.OK || habit && !stale && request.Type == trace.AppendEntries {
 				d.edit(k.replied).Term = request.Term
 			} else if habit && stale && knows[e.Peer][later].certain(d.Events[k.sent].At) {

@@ -50,10 +50,5 @@ func contradictedStart(c *model.Cluster, starts []model.Step, delivery model.Ste
 		return start, false
 	}
 	start = slices.MaxFunc(starts, func(a, b model.Step) int { return cmp.Compare(a.Term, b.Term) })
-	for _, r := range c.Leaders {
-		if r.Term > start.Term && r.Pos < delivery.Pos {
-			return start, false // that leader may have put an entry of its own there
-		}
-	}
-	return start, true
+	return start, !c.Superseded(start.Term, delivery.Pos) // a later leader may have put an entry of its own there
 }

@@ -11,7 +11,7 @@ import (
 // Fall describes the last decrease of the variable whose value at an event is w, if the variable has not
 // recovered or the decrease is recent. Otherwise it returns "".
 func Fall(r *model.Run, w *model.Write, at int) string {
-	fall := w.Find((*model.Write).Fell)
+	fall := w.LastFall()
 	if fall == nil || mayBeRebased(r, fall) {
 		return ""
 	}

@@ -171,6 +171,7 @@ func findLeftBehind(c *model.Cluster, report model.Report) {
 					"Of the requests to it in the last %v, %s.%s",
 				r.Term, r.Leader, verb, end, c.When(shown.Pos), id, r.Acked[id], model.Overdue, byFrequency(requests),
 				hadAt(c, c.FailedAt, c.Value(r.Leader, trace.StateNext, c.FailedAt, id)))
+			return
 		}
 	}
 }

@@ -35,11 +35,13 @@ func findMissingSnapshot(c *model.Cluster, report model.Report, onlyEmpty bool) 
 			report(e, []int{e.Server, origin[e.Server]}, nil,
 				"The test failed when server %d delivered the snapshot up to index %d. The snapshot has no data.%s",
 				e.Server, c.IndexOf(e), describeErasure(c, origin[e.Server], e.Pos))
+			return
 		case skipsStart && !onlyEmpty && c.BeforeFailure(e.Pos) == 0:
 			report(e, []int{e.Server}, []int{started[e.Server].Pos},
 				"The test failed when server %d applied index %d, its first since it started at %s.%s",
 				e.Server, e.Index, c.When(started[e.Server].Pos), describeErasure(c, e.Server, e.Pos),
 				finding.Retitle("A server began to apply in the middle of the log"))
+			return
 		case e.Kind == trace.Receive:
 			delete(started, e.Server)
 		}
@@ -140,7 +142,7 @@ func findGrowingLog(c *model.Cluster, report model.Report) {
 		}
 		log := c.Value(at.Server, trace.StateLogLength, c.FailedAt)
 		state := hadAt(c, c.FailedAt, log)
-		if cut := log.Find((*model.Write).Fell); cut != nil && cut.Before > at.Pos {
+		if cut := log.LastFall(); cut != nil && cut.Before > at.Pos {
 			state = fmt.Sprintf(" At %s, %s shrank to %s %s.", phrase.Clock(cut.At), cut.Name, cut.Text, cut.Place())
 		}
 		report(at, []int{at.Server}, []int{s.call.Pos, s.saved.Pos}, "Server %d %s%s", at.Server, text, state)

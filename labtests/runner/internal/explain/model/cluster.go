@@ -16,6 +16,9 @@ type Cluster struct {
 	latest  *Server // the last result of Server, because most rules ask for the same one
 	Calls   map[uint64]*Call
 	Leaders map[uint64]*Leadership // by term: the first leader that was seen in it
+	// The same leaders in the order of their terms, and those whose term was the highest when they were first seen.
+	leadersByTerm, newestLeaders []*Leadership
+	lookups                      lookups
 	// Opaque, OpaqueVotes and OpaqueSnapshots are true if a call cannot be read that may be an AppendEntries, a
 	// RequestVote or an InstallSnapshot. The absence of such a call then proves nothing.
 	Opaque, OpaqueVotes, OpaqueSnapshots bool
@@ -23,6 +26,8 @@ type Cluster struct {
 	Terms *Cluster
 	// The entries that self-reporting leaders have committed, and the highest of them.
 	Committed        map[uint64]CommittedEntry
+	committedIndexes []uint64 // its keys, in order
+	innerEntries     int      // see Entries
 	HighestCommitted uint64
 	HighestSnapshot  uint64 // the highest snapshot that any server restored or installed
 	// HighestAcked is the highest index that a majority acknowledged to any leader.
@@ -44,6 +49,7 @@ func NewCluster(r Run) *Cluster {
 	c := &Cluster{Run: r, servers: map[int]*Server{}, Calls: map[uint64]*Call{}, Leaders: map[uint64]*Leadership{}, Committed: map[uint64]CommittedEntry{}, openLinks: map[[2]int]bool{}, FirstApplied: map[ApplyKey]Step{}}
 	c.OutageTracker = &outageTracker{c: c, contact: map[int]Step{}}
 	c.HasNoOps, c.Terms = sync.OnceValue(c.findNoOps), c
+	c.lookups = newLookups(&c.Run)
 	return c
 }
 

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"iter"
 	"maps"
 	"slices"
 
@@ -39,10 +40,38 @@ func (c *Cluster) recordCommit(s *Server, e Step) {
 	if e.Role != trace.Leader || e.Index > s.Log.Last() || e.Index-min(e.Index, e.Last) > MaxEntries {
 		return
 	}
-	for index := e.Last + 1; index <= e.Index; index++ {
+	for index := range c.Entries(e.Last+1, e.Index) {
 		if _, done := c.Committed[index]; !done {
 			c.Committed[index] = CommittedEntry{s.Log.Term(index), s.Term, s.ID, e.Pos}
+			at, _ := slices.BinarySearch(c.committedIndexes, index)
+			c.committedIndexes = slices.Insert(c.committedIndexes, at, index)
 		}
 	}
 	c.HighestCommitted = max(c.HighestCommitted, e.Index)
+}
+
+// CommittedAfter returns the keys of Committed above an index, in order.
+func (c *Cluster) CommittedAfter(index uint64) []uint64 {
+	at, _ := slices.BinarySearch(c.committedIndexes, index+1)
+	return c.committedIndexes[at:]
+}
+
+// spareEntries is how many entries inside batches are examined, in addition to one for each event.
+const spareEntries = 1 << 20
+
+// Entries yields the indexes of a batch of entries. One event can stand for MaxEntries of them, so the work is
+// limited: once that limit is reached, it yields only the first and the last index.
+func (c *Cluster) Entries(first, last uint64) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		for index := first; index <= last; index++ {
+			if first < index && index < last {
+				if c.innerEntries++; c.innerEntries > spareEntries+len(c.Events) {
+					index = last
+				}
+			}
+			if !yield(index) {
+				return
+			}
+		}
+	}
 }

@@ -30,7 +30,7 @@ func EndOf(t *trace.Trace) int {
 
 // Culprit returns the line that ended the process, if it was recorded with its server.
 func (r *Run) Culprit() *trace.Line {
-	if i := EndOf(r.Trace); i >= 0 && r.Trace.Lines[i].Server != trace.None && r.ProcessEnded() {
+	if i := r.Recorded.end; i >= 0 && r.Trace.Lines[i].Server != trace.None && r.ProcessEnded() {
 		return &r.Trace.Lines[i]
 	}
 	return nil
@@ -41,7 +41,7 @@ func (r *Run) Culprit() *trace.Line {
 // It also works on a run with several groups.
 func (c *Cluster) LastAction() (Action, bool) {
 	a := &activities{
-		Cluster: c, service: c.PanicInService(), culprit: c.Culprit(), end: EndOf(c.Trace),
+		Cluster: c, service: c.PanicInService(), culprit: c.Culprit(), end: c.Recorded.end,
 		open: map[activity]Step{}, past: map[member]*Action{}, installs: map[uint64]bool{},
 	}
 	for e := range c.History {

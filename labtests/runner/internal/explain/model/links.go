@@ -13,20 +13,42 @@ type links struct {
 	c       *Cluster
 	up      map[int]bool
 	changed map[[2]int]bool // the links that are not in their initial state
+	reached []int           // by server: how many servers are connected to it, including itself
 	initial bool            // the state of a link without an event. If the trace never opens a link, all links are open.
 }
 
 func NewLinks(c *Cluster) *links {
 	opens := slices.ContainsFunc(c.Events, func(e trace.Event) bool { return e.Kind == trace.Link && e.Flag })
-	return &links{c, map[int]bool{}, map[[2]int]bool{}, !opens}
+	return &links{c, map[int]bool{}, map[[2]int]bool{}, make([]int, c.Size), !opens}
 }
 
 func (l *links) Update(e Step) {
 	switch e.Kind {
 	case trace.Make, trace.Kill, trace.Failure: // a node may stop itself
+		l.tallyAll(e.Server, -1)
 		l.up[e.Server] = e.Kind == trace.Make
+		l.tallyAll(e.Server, 1)
 	case trace.Link:
+		l.tally(e.Server, e.Peer, -1)
 		l.changed[[2]int{e.Server, e.Peer}] = e.Flag != l.initial
+		l.tally(e.Server, e.Peer, 1)
+	}
+}
+
+// tally adds change to reached of two servers, if they are connected.
+func (l *links) tally(a, b, change int) {
+	if min(a, b) < 0 || max(a, b) >= len(l.reached) || !l.Connected(a, b) {
+		return
+	}
+	l.reached[a] += change
+	if a != b {
+		l.reached[b] += change
+	}
+}
+
+func (l *links) tallyAll(id, change int) {
+	for other := range l.reached {
+		l.tally(id, other, change)
 	}
 }
 
@@ -40,13 +62,7 @@ func (l *links) reaches(from, to int) bool {
 
 // reachesMajority reports whether a server and those connected to it are a majority.
 func (l *links) reachesMajority(id int) bool {
-	reached := 0
-	for other := range l.c.Size {
-		if l.Connected(id, other) {
-			reached++
-		}
-	}
-	return l.c.Majority() > 0 && reached >= l.c.Majority()
+	return l.c.Majority() > 0 && 0 <= id && id < len(l.reached) && l.reached[id] >= l.c.Majority()
 }
 
 // Majority returns the servers that reach a majority, or nil.

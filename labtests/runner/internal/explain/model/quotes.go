@@ -99,10 +99,11 @@ func (r *Run) ShowedEntry(at int, entry decode.Position) string {
 // SnapshotBehind says where the snapshot was made at whose index a request refers to its sender's log.
 // It returns "" if there is no such snapshot.
 func (c *Cluster) SnapshotBehind(k *Call) string {
-	for e := range c.Between(c.Begin, k.Sent) {
+	for e := range c.stepsAt(c.lookups.snapshots()[lookupKey{k.From, k.Request.Index}]) {
 		switch install := c.CallAt(e, trace.Handle); {
-		case decode.Owner(e.Event) != k.From:
-		case e.Enters("Snapshot") && e.Index == k.Request.Index:
+		case e.Pos >= k.Sent:
+			return c.snapshotWrites(k)
+		case e.Enters("Snapshot"):
 			called := fmt.Sprintf(" Snapshot(%d) had been called on server %d at %s.", e.Index, e.Server, c.When(e.Pos))
 			return cmp.Or(c.snapshotWrites(k), called)
 		case install.Is(trace.InstallSnapshot) && c.nameSameEntry(install, k):

@@ -26,19 +26,27 @@ type Write struct {
 	// From is the value before the critical section of w. It is nil if that section replaced w again.
 	From *Write
 	next *Write // the write by which that section replaced w, or nil
+	// What a search through all earlier writes would find.
+	drop    *Write // the latest write up to w that is below its Old or its From, or nil
+	Highest int64  // the highest value up to w
 }
 
 // Recorded is the recorded state of all servers. Where it exists, it outranks what messages imply.
 type Recorded struct {
-	Writes map[Variable][]*Write
-	starts map[Variable][]int // by group and server
-	until  int                // the position of the first event without lines
+	Writes        map[Variable][]*Write
+	starts        map[Variable][]int // by group and server
+	until         int                // the position of the first event without lines
+	firstSnapshot int                // the position of the first event that shows a snapshot, or the number of events
+	end           int                // see EndOf
 }
 
 // Record indexes the writes of a trace.
 func Record(t *trace.Trace) *Recorded {
-	r := &Recorded{map[Variable][]*Write{}, map[Variable][]int{}, len(t.Events) + 1}
+	r := &Recorded{map[Variable][]*Write{}, map[Variable][]int{}, len(t.Events) + 1, len(t.Events), EndOf(t)}
 	for at := range t.Events {
+		if at < r.firstSnapshot && showsSnapshot(&t.Events[at]) {
+			r.firstSnapshot = at
+		}
 		if e := &t.Events[at]; e.Kind == trace.Make {
 			r.starts[Variable{Group: e.Group, Server: e.Server}] = append(r.starts[Variable{Group: e.Group, Server: e.Server}], at)
 		}
@@ -55,10 +63,23 @@ func Record(t *trace.Trace) *Recorded {
 				w.From, old.From = old.From, nil
 				old.next = w
 			}
+			w.summarize()
 			r.Writes[v] = append(r.Writes[v], w)
 		}
 	}
 	return r
+}
+
+// summarize sets drop and Highest.
+func (w *Write) summarize() {
+	w.Highest = w.Value
+	if w.Old == nil {
+		return
+	}
+	w.drop, w.Highest = w.Old.drop, max(w.Value, w.Old.Highest)
+	if w.Value < w.Old.Value || (w.From != nil && w.Value < w.From.Value) {
+		w.drop = w
+	}
 }
 
 // VariableOf returns the variable that a line wrote.
@@ -106,6 +127,19 @@ func (w *Write) Find(matches func(*Write) bool) *Write {
 	return w
 }
 
+// findDrop is like Find, but visits only the writes that lowered the value.
+func (w *Write) findDrop(matches func(*Write) bool) *Write {
+	for ; w != nil && w.drop != nil; w = w.drop.Old {
+		if matches(w.drop) {
+			return w.drop
+		}
+	}
+	return nil
+}
+
+// LastFall returns the latest write that Fell, among w and those before it, or nil.
+func (w *Write) LastFall() *Write { return w.findDrop((*Write).Fell) }
+
 // Fell reports whether the critical section that ended with w lowered a positive value. For a log, each write counts.
 func (w *Write) Fell() bool { return w.From != nil && w.From.Value > max(w.Value, 0) }
 
@@ -126,7 +160,7 @@ func (r *Run) Rewind(delivery Step) *Write {
 	}
 	lowersCommit := func(w *Write) bool { return w.Below(index) && w.From.AtLeast(index) }
 	applied := r.Value(delivery.Server, trace.StateApplied, delivery.Pos)
-	fall := applied.Find(func(w *Write) bool { // not one that only undoes an increment of its own critical section
+	fall := applied.findDrop(func(w *Write) bool { // not one that only undoes an increment of its own critical section
 		return w.Below(index) && w.Old.AtLeast(index) && w.Settled().From.AtLeast(index)
 	})
 	switch {
@@ -138,7 +172,7 @@ func (r *Run) Rewind(delivery Step) *Write {
 	case applied.AtLeast(1):
 		return nil // a lower commitIndex has had no effect on it
 	}
-	return r.Value(delivery.Server, trace.StateCommit, delivery.Pos).Find(lowersCommit)
+	return r.Value(delivery.Server, trace.StateCommit, delivery.Pos).findDrop(lowersCommit)
 }
 
 // Replaced returns the value before a write that lowered its variable, without the intermediate values of its section.

@@ -33,6 +33,8 @@ type Run struct {
 	// termsRaised is true if the Raft counts terms from 0, and events count them from 1.
 	termsRaised bool
 
+	hasTestEnd bool
+
 	Size int // servers; 0 if not known
 	// Dynamic is true for a service whose membership can change.
 	Dynamic bool
@@ -85,10 +87,10 @@ func (r Run) AllSelfReport() bool {
 // Runs splits a trace into its tests. A trace without a TestStart is one run.
 func Runs(t *trace.Trace) []Run {
 	var all []Run
-	begin, started := 0, false
+	begin, started, recorded := 0, false, Record(t)
 	cut := func(end int) {
 		if begin < end {
-			all = append(all, NewRun(t, begin, end))
+			all = append(all, newRun(t, recorded, begin, end))
 		}
 		begin, started = end, false
 	}
@@ -114,17 +116,21 @@ func Runs(t *trace.Trace) []Run {
 	return all
 }
 
-func NewRun(t *trace.Trace, begin, end int) Run {
+// WholeRun returns all of a trace as one run.
+func WholeRun(t *trace.Trace) Run { return newRun(t, Record(t), 0, len(t.Events)) }
+
+func newRun(t *trace.Trace, recorded *Recorded, begin, end int) Run {
 	r := Run{Trace: t, Begin: begin, End: end, skipped: repeatedMakes(t, begin, end), SelfReports: map[int]bool{}, FailedAt: -1, Campaigns: map[decode.ServerTerm]bool{}}
 	events := t.Events[begin:end]
 	if r.termsRaised = decode.TermsFromZero(events); r.termsRaised {
 		events = decode.RaiseTerms(events)
 	}
-	r.Decoded, r.Recorded = decode.Messages(events), Record(t)
+	r.Decoded, r.Recorded = decode.Messages(events), recorded
 	r.Events = decode.ClearPlaceholderTerm(r.Decoded.Events)
 	r.Indexes = decode.IndexesOf(r.Events)
 	r.Events = r.Indexes.Normalize(r.Events)
 	r.Service = slices.ContainsFunc(events, showsService)
+	r.hasTestEnd = slices.ContainsFunc(events, func(e trace.Event) bool { return e.Kind == trace.TestEnd })
 	r.surveyEvents()
 	r.surveyHeartbeats()
 	r.surveySnapshots()

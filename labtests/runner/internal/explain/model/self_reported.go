@@ -8,7 +8,7 @@ import (
 // restore handles the Make of a self-reporting server.
 func (s *Server) restore(e Step) {
 	memory := s.Log
-	s.Log, s.members = s.Disk.log.clone(), membership{}
+	s.Log, s.members = s.Disk.log, membership{}
 	if e.Last > s.Log.Last() { // the recording begins later than the log
 		s.Log.compact(e.Last, 0)
 	}
@@ -20,14 +20,12 @@ func (s *Server) restore(e Step) {
 		if memory.Term(e.Index) == e.LogTerm {
 			s.Log.copyFrom(&memory, min(s.Disk.Dirty, s.Log.Last()+1), e.Index)
 		}
-		for s.Log.Last() < e.Index {
-			s.Log.entries = append(s.Log.entries, entry{})
-		}
+		s.Log.extend(e.Index, 0)
 	}
 	if s.Log.Term(e.Index) != e.LogTerm {
 		s.Log.forget(e.Last + 1)
-		if len(s.Log.entries) > 0 && e.Index == s.Log.Last() {
-			s.Log.entries[len(s.Log.entries)-1].term = e.LogTerm
+		if e.Index == s.Log.Last() {
+			s.Log.put(e.Index, e.Index, e.LogTerm)
 		}
 	}
 	if e.Last > s.Log.Base {
@@ -38,7 +36,7 @@ func (s *Server) restore(e Step) {
 	kept := s.Durable
 	s.Durable = durableState{Term: e.Term, Last: e.Index, At: e.Pos}
 	s.Commit, s.Applied = e.Last, e.Last
-	s.Disk = disk{Term: e.Term, log: s.Log.clone(), Dirty: s.Log.Last() + 1}
+	s.Disk = disk{Term: e.Term, log: s.Log, Dirty: s.Log.Last() + 1}
 	if kept.voted && kept.Term == e.Term {
 		s.Disk.Vote, s.Disk.Voted, s.Disk.VoteAt, s.Disk.Kept = kept.vote, true, kept.voteAt, true
 		s.Durable.vote, s.Durable.voted, s.Durable.voteAt = kept.vote, true, kept.voteAt
@@ -64,7 +62,7 @@ func (c *Cluster) updateInternal(s *Server, e Step) {
 		s.observeTerm(e.Term, e.Pos)
 		if e.Role == trace.Leader {
 			if r := c.leadershipOf(e.Term, s, e.Pos); r != nil && !r.LogKnown {
-				r.Log, r.LogKnown = s.Log.clone(), true
+				r.Log, r.LogKnown = s.Log, true
 			}
 		}
 	case trace.Member:
@@ -75,10 +73,10 @@ func (c *Cluster) updateInternal(s *Server, e Step) {
 			s.VotedIn, s.VotedAt, s.VotedTo = e.Term, e.Pos, e.Peer
 		}
 	case trace.Append:
-		s.Log.put(e.Index, e.Last, e.LogTerm, e.Digest)
+		s.Log.put(e.Index, e.Last, e.LogTerm)
 		s.Disk.Dirty = min(s.Disk.Dirty, e.Index)
 		if r := c.Leaders[s.Term]; r != nil && r.LogKnown && r.Leader == s.ID && e.Peer == s.ID {
-			r.Log.put(e.Index, e.Last, e.LogTerm, e.Digest)
+			r.Log.put(e.Index, e.Last, e.LogTerm)
 		}
 	case trace.Truncate:
 		s.Log.truncate(e.Index)

@@ -11,6 +11,7 @@ type Server struct {
 	Up          bool
 	Incarnation int // counts from 1
 	StartedAt   int // the position of its latest Make
+	openLinks   int // how many links from or to it are open
 	SeenTerm    uint64
 	// SeenTermAt is the event that showed it in SeenTerm, its highest known term.
 	SeenTermAt int
@@ -24,6 +25,7 @@ type Server struct {
 	// be durable.
 	Open         []*Call         // the requests that it is handling
 	Busy         int             // how many of those may change its log
+	unreadable   int             // how many of those may do so in a way that cannot be read
 	Tail         decode.Position // its log reaches at least this entry, as of TailAt
 	TailTerm     uint64          // the term of the leader whose request shows that
 	TailAt       int
@@ -98,6 +100,7 @@ type Leadership struct {
 	Log        Log                  // the log of a self-reporting leader, which only grows
 	LogKnown   bool                 // Log is valid
 	EntryTerms map[uint64]entryTerm // by index, as its requests show them
+	ownIndexes []uint64             // the indexes in EntryTerms that have its own term, in order
 	Acked      map[int]uint64       // by follower: the index up to which its log matches
 	AckAt      map[int]int          // the event that says so
 	Floor      uint64               // the highest commit index that it may have had when it was elected

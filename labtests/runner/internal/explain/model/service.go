@@ -2,6 +2,7 @@ package model
 
 import (
 	"slices"
+	"sort"
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
@@ -22,7 +23,7 @@ func (c *Cluster) Stalled() bool {
 		case e.Kind == trace.Propose && e.Flag && e.Term >= term:
 			term, accepted[key], unanswered = e.Term, e.Pos, append(unanswered, e.Pos)
 		case e.Kind == trace.Receive && accepted[key] > 0:
-			unanswered = slices.DeleteFunc(unanswered, func(at int) bool { return at <= accepted[key] })
+			unanswered = unanswered[sort.SearchInts(unanswered, accepted[key]+1):]
 			contact = e.Pos
 		case e.Kind == trace.Reply && k != nil && mayBeOfLeader(k.Request):
 			contact, term = e.Pos, max(term, k.Request.Term)
@@ -53,16 +54,16 @@ func (c *Cluster) hasOverdueCommand(starts []int, latestTerm uint64) bool {
 }
 
 // Compacted reports whether any server can have had a snapshot before an event.
-func (r *Run) Compacted(at int) bool {
-	return slices.ContainsFunc(r.Trace.Events[:at], func(e trace.Event) bool {
-		switch e.Kind {
-		case trace.Enter:
-			return e.Text == "Snapshot"
-		case trace.Save:
-			return e.LogTerm > 0
-		}
-		return e.Kind == trace.Snapshot || e.Kind == trace.Install
-	})
+func (r *Run) Compacted(at int) bool { return r.Recorded.firstSnapshot < at }
+
+func showsSnapshot(e *trace.Event) bool {
+	switch e.Kind {
+	case trace.Enter:
+		return e.Text == "Snapshot"
+	case trace.Save:
+		return e.LogTerm > 0
+	}
+	return e.Kind == trace.Snapshot || e.Kind == trace.Install
 }
 
 // HasService reports whether a trace is of a test of a service.

@@ -2,7 +2,6 @@ package model
 
 import (
 	"regexp"
-	"slices"
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
@@ -108,7 +107,7 @@ func (r *Run) Ending() Ending {
 		return Crashed
 	case r.Trace.Events[r.FailedAt].Flag, r.EndedAt() != "":
 		return Exited
-	case slices.ContainsFunc(r.Events, func(e trace.Event) bool { return e.Kind == trace.TestEnd }), r.outlivedFailure():
+	case r.hasTestEnd, r.outlivedFailure():
 		return Reported
 	}
 	return Exited
@@ -128,7 +127,7 @@ func (r *Run) ProcessEnded() bool { return r.Ending() == Crashed || r.Ending() =
 
 // EndedAt returns the recorded stack with which the code under test ended the process by the time of the failure, or "".
 func (r *Run) EndedAt() (stack string) {
-	if i := EndOf(r.Trace); i >= 0 && r.Trace.Lines[i].Before <= r.FailedAt+1 {
+	if i := r.Recorded.end; i >= 0 && r.Trace.Lines[i].Before <= r.FailedAt+1 {
 		stack = r.Trace.Lines[i].Stack
 	}
 	return stack

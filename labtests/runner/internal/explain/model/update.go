@@ -1,7 +1,6 @@
 package model
 
 import (
-	"maps"
 	"slices"
 
 	"pontoon.dev/go-shim/trace"
@@ -45,7 +44,7 @@ func (c *Cluster) updateHarness(e Step) {
 		}
 		s.Incarnation++
 		s.Up, s.StartedAt, s.Open, s.Busy, s.PersistedAfterKill = true, e.Pos, nil, 0, 0
-		s.LatestCommit, s.latestSent = 0, 0
+		s.LatestCommit, s.latestSent, s.unreadable = 0, 0, 0
 		if s.SeenTerm > s.SentTerm {
 			s.SeenTerm, s.SeenTermAt = s.SentTerm, s.SentTermAt
 		}
@@ -96,17 +95,27 @@ func (s *Server) propose(e Step) {
 
 // link opens or closes a link. A server's writes survive while it has an open one.
 func (c *Cluster) link(e Step) {
-	c.openLinks[[2]int{e.Server, e.Peer}] = e.Flag
-	for _, id := range []int{e.Server, e.Peer} {
+	link := [2]int{e.Server, e.Peer}
+	change := count(e.Flag) - count(c.openLinks[link])
+	c.openLinks[link] = e.Flag
+	for _, id := range link {
+		c.Server(id).openLinks += change
 		c.markDurable(c.Server(id), e.Pos)
 	}
+}
+
+// count is 1 for true and 0 for false.
+func count(is bool) int {
+	if is {
+		return 1
+	}
+	return 0
 }
 
 // markDurable records the persisted state as durable, unless the test is killing the server. A service's disk
 // always survives its process.
 func (c *Cluster) markDurable(s *Server, at int) {
-	linked := func(link [2]int) bool { return c.openLinks[link] && (link[0] == s.ID || link[1] == s.ID) }
-	if s.Up && c.SelfReports[s.ID] && (c.Dynamic || slices.ContainsFunc(slices.Collect(maps.Keys(c.openLinks)), linked)) {
+	if s.Up && c.SelfReports[s.ID] && (c.Dynamic || s.openLinks > 0) {
 		last := min(s.Disk.log.Last(), s.Disk.Dirty-min(s.Disk.Dirty, 1))
 		s.Durable = durableState{s.Disk.Term, last, s.Disk.Vote, s.Disk.Voted && s.Disk.Vote >= 0, s.Disk.VoteAt, at}
 	}
@@ -155,6 +164,11 @@ func (c *Cluster) leadershipOf(term uint64, s *Server, at int) *Leadership {
 		r = &Leadership{Leader: s.ID, Term: term, Pos: at, EntryTerms: map[uint64]entryTerm{}, Acked: map[int]uint64{}, AckAt: map[int]int{}}
 		r.Floor = max(s.CommitReceived, s.Delivered, s.CommitAsLeader)
 		c.Leaders[term] = r
+		later := len(c.LeadersAfter(term))
+		c.leadersByTerm = slices.Insert(c.leadersByTerm, len(c.leadersByTerm)-later, r)
+		if later == 0 {
+			c.newestLeaders = append(c.newestLeaders, r)
+		}
 	}
 	if r.Leader != s.ID {
 		return nil
@@ -206,8 +220,13 @@ func (c *Cluster) updateMessage(e Step) {
 // RecordTerms records the terms of the entries that a leader's request mentions.
 func (r *Leadership) RecordTerms(m *trace.Message, at int) {
 	record := func(index, term uint64) {
-		if _, known := r.EntryTerms[index]; !known && index > 0 && term > 0 {
-			r.EntryTerms[index] = entryTerm{term, at}
+		if _, known := r.EntryTerms[index]; known || index == 0 || term == 0 {
+			return
+		}
+		r.EntryTerms[index] = entryTerm{term, at}
+		if term == r.Term {
+			place, _ := slices.BinarySearch(r.ownIndexes, index)
+			r.ownIndexes = slices.Insert(r.ownIndexes, place, index)
 		}
 	}
 	record(m.Index, m.LogTerm)
@@ -216,15 +235,23 @@ func (r *Leadership) RecordTerms(m *trace.Message, at int) {
 	}
 }
 
+// SentOwnEntry reports whether the leader's requests mention an entry of its own term between two indexes, inclusive.
+func (r *Leadership) SentOwnEntry(first, last uint64) bool {
+	at, _ := slices.BinarySearch(r.ownIndexes, first)
+	return at < len(r.ownIndexes) && r.ownIndexes[at] <= last
+}
+
 // beginChange notes that s begins to handle a request that may change its log.
 func (s *Server) beginChange(k *Call) {
 	s.Busy++
-	for _, other := range s.Open {
-		if other != k {
-			other.Followed = true
-			k.duringUnreadable = k.duringUnreadable || decode.UnreadableChange(other.Request)
+	for _, other := range slices.Backward(s.Open[:len(s.Open)-1]) { // the last one is k
+		if other.Followed {
+			break // so are all before it
 		}
+		other.Followed = true
 	}
+	k.duringUnreadable = s.unreadable > 0
+	s.unreadable += count(decode.UnreadableChange(k.Request))
 	if k.OfLeader() {
 		s.LeaderTerm, s.latestSent = max(s.LeaderTerm, k.Request.Term), max(s.latestSent, k.Sent)
 	}
@@ -241,8 +268,23 @@ func (s *Server) beginChange(k *Call) {
 	k.TailVersion = s.TailVersion
 }
 
+// endHandling removes a request from those that s is handling. Thousands may be waiting for a lock.
+func (s *Server) endHandling(k *Call) {
+	at, isOpen := slices.BinarySearchFunc(s.Open, k.Handled, func(other *Call, handled int) int { return other.Handled - handled })
+	if !isOpen {
+		return
+	}
+	s.unreadable -= count(decode.UnreadableChange(k.Request))
+	if at >= len(s.Open)/2 {
+		s.Open = slices.Delete(s.Open, at, at+1)
+		return
+	}
+	copy(s.Open[1:], s.Open[:at])
+	s.Open = s.Open[1:]
+}
+
 func (c *Cluster) updateReply(k *Call, to *Server, e Step) {
-	to.Open = slices.DeleteFunc(to.Open, func(other *Call) bool { return other == k })
+	to.endHandling(k)
 	if k.mayChangeLog() && to.Busy > 0 && k.Handled > to.StartedAt {
 		to.Busy--
 	}

@@ -25,7 +25,7 @@ func (w *writer) events(f finding.Finding, v View) {
 	if len(servers) == 2 {
 		w.line("    %10s  %-*s  %s", "time", column, fmt.Sprintf("server %d", servers[0]), fmt.Sprintf("server %d", servers[1]))
 	}
-	last := -1
+	last, requests := -1, w.requests(indices)
 	for _, at := range indices {
 		e := &w.t.Events[at]
 		mark := map[bool]string{false: "   ", true: "==>"}[at == f.At]
@@ -33,19 +33,33 @@ func (w *writer) events(f finding.Finding, v View) {
 			w.line("    %10s", "...")
 		}
 		last = at
-		w.event(e, w.request(at), mark, servers)
+		w.event(e, requests[at], mark, servers)
 	}
 	w.line("")
 }
 
-// request returns the request that the event at a position belongs to, or nil.
-func (w *writer) request(at int) *trace.Message {
-	for m := w.t.Events[at].Message; m != nil && at >= 0; at-- {
-		if e := &w.t.Events[at]; e.Kind == trace.Send && e.Message != nil && e.Message.ID == m.ID {
-			return e.Message
+// requests returns, by position, the request that each of some events belongs to.
+func (w *writer) requests(positions []int) map[int]*trace.Message {
+	found, waiting := map[int]*trace.Message{}, map[uint64][]int{} // waiting is by call ID
+	rest := slices.Sorted(slices.Values(positions))
+	for at := 0; len(rest) > 0 || (len(waiting) > 0 && at >= 0); at-- {
+		if len(waiting) == 0 {
+			at = rest[len(rest)-1]
+		}
+		e := &w.t.Events[at]
+		for ; len(rest) > 0 && rest[len(rest)-1] == at; rest = rest[:len(rest)-1] {
+			if e.Message != nil {
+				waiting[e.Message.ID] = append(waiting[e.Message.ID], at)
+			}
+		}
+		if e.Kind == trace.Send && e.Message != nil {
+			for _, later := range waiting[e.Message.ID] {
+				found[later] = e.Message
+			}
+			delete(waiting, e.Message.ID)
 		}
 	}
-	return nil
+	return found
 }
 
 func (w *writer) event(e *trace.Event, request *trace.Message, mark string, servers []int) {
@@ -72,7 +86,8 @@ func (w *writer) choose(f finding.Finding, v View, servers []int) []int {
 	for at := range w.t.Events {
 		e := &w.t.Events[at]
 		near := (e.At-w.t.Events[f.At].At).Abs() <= around && e.Group == f.Group
-		if at == f.At || (near || slices.Contains(f.Context, at)) && slices.Contains(servers, decode.Owner(e)) {
+		_, inContext := slices.BinarySearch(f.Context, at)
+		if at == f.At || (near || inContext) && slices.Contains(servers, decode.Owner(e)) {
 			chosen = append(chosen, at)
 		}
 	}

@@ -49,13 +49,9 @@ func announcing(c *model.Cluster, e model.Step) *model.Leadership {
 	if r == nil || r.Leader != e.Server {
 		return nil
 	}
-	for next := range c.After(e.Pos) {
-		if next.SendsAppend() && next.Server == e.Server && !c.Server(e.Server).Ended(model.SmallInt(next.Last)) {
-			if next.Message.Term == r.Term && next.Message.Commit >= e.Index {
-				return r
-			}
-			return nil
-		}
+	next, sends := c.NextAppend(c.Server(e.Server), e.Pos)
+	if sends && next.Message.Term == r.Term && next.Message.Commit >= e.Index {
+		return r
 	}
 	return nil
 }
@@ -70,8 +66,7 @@ var CommitCurrentTerm = finding.Rule{
 // laterEntryCommitted reports whether a later entry of the leader's own term may be committed. A leader may
 // limit leaderCommit to what the follower has.
 func laterEntryCommitted(c *model.Cluster, r *model.Leadership, index uint64) bool {
-	agreed := c.MajorityAcked(r)
-	return slices.ContainsFunc(slices.Collect(maps.Keys(r.EntryTerms)), func(i uint64) bool { return r.EntryTerms[i].Term == r.Term && index < i && i <= agreed })
+	return r.SentOwnEntry(index+1, c.MajorityAcked(r))
 }
 
 // leaderCommits reports whether a self-reporting leader advances its commit index at e.
@@ -260,37 +255,78 @@ var LeaderCompleteness = finding.Rule{
 	Read:    finding.PageFigure8,
 }
 
+// completeness compares the logs of self-reporting leaders with the committed entries.
+type completeness struct {
+	*model.Cluster
+	report  model.Report
+	checked map[int]checkedLog // by server, at its latest election
+}
+
+// checkedLog is a log that had every committed entry up to an index.
+type checkedLog struct {
+	log   model.Log
+	index uint64
+}
+
 func watchCompleteness(c *model.Cluster, report model.Report) Watcher {
-	lacks := func(e model.Step, r *model.Leadership, log *model.Log, index uint64, done model.CommittedEntry, evidence ...int) {
-		inLog := index <= log.Last() && !decode.Differ(log.Term(index), done.Term)
-		if inLog || index <= log.Base || done.LeaderTerm >= r.Term {
-			return
-		}
-		report(e, []int{r.Leader, done.Server}, evidence,
-			"Server %d is leader of term %d, and its log %s. Server %d had committed index %d, of term %d, in term %d.",
-			r.Leader, r.Term, describeEntry(log, index), done.Server, index, done.Term, done.LeaderTerm)
-	}
+	w := completeness{c, report, map[int]checkedLog{}}
 	return func(e model.Step) {
 		s := c.Server(e.Server)
 		switch {
 		case e.Kind == trace.RoleChange && s.Up && e.Role == trace.Leader:
-			for index := s.Log.Base + 1; index <= c.HighestCommitted; index++ {
-				if done, known := c.Committed[index]; known {
-					lacks(e, &model.Leadership{Leader: s.ID, Term: e.Term}, &s.Log, index, done, done.Pos)
-				}
-			}
+			w.checkElected(s, e)
 		case leaderCommits(c, e) && e.Index <= s.Log.Last() && e.Index-min(e.Index, e.Last) < model.MaxEntries:
-			for _, term := range slices.Sorted(maps.Keys(c.Leaders)) {
-				r := c.Leaders[term]
-				if term <= s.Term || !r.LogKnown {
-					continue
-				}
-				for index := e.Last + 1; index <= e.Index; index++ {
-					lacks(e, r, &r.Log, index, model.CommittedEntry{Term: s.Log.Term(index), LeaderTerm: s.Term, Server: s.ID, Pos: e.Pos}, r.Pos)
-				}
+			for _, r := range c.LeadersAfter(s.Term) {
+				w.checkLaterLeader(r, s, e)
 			}
 		}
 	}
+}
+
+// checkElected checks a new leader's log, except for the part that is unchanged since its last election.
+func (w completeness) checkElected(s *model.Server, e model.Step) {
+	good := checkedLog{s.Log, s.Log.Base}
+	if before := w.checked[s.ID]; s.Log.Shares(&before.log, before.index) {
+		good.index = max(good.index, before.index)
+	}
+	complete := true
+	for _, index := range w.CommittedAfter(good.index) {
+		done := w.Committed[index]
+		missing := lacks(&s.Log, index, done)
+		if missing && done.LeaderTerm < e.Term {
+			w.reportMissing(e, &model.Leadership{Leader: s.ID, Term: e.Term, Log: s.Log}, index, done, done.Pos)
+			break
+		}
+		if complete = complete && !missing; complete {
+			good.index = index
+		}
+	}
+	w.checked[s.ID] = good
+}
+
+// checkLaterLeader checks the entries that s commits at e against the log of a leader of a later term.
+func (w completeness) checkLaterLeader(r *model.Leadership, s *model.Server, e model.Step) {
+	if !r.LogKnown {
+		return
+	}
+	for index := range w.Entries(e.Last+1, e.Index) {
+		done := model.CommittedEntry{Term: s.Log.Term(index), LeaderTerm: s.Term, Server: s.ID, Pos: e.Pos}
+		if lacks(&r.Log, index, done) {
+			w.reportMissing(e, r, index, done, r.Pos)
+			return
+		}
+	}
+}
+
+// lacks reports whether a committed entry is neither in a log nor in its snapshot.
+func lacks(log *model.Log, index uint64, done model.CommittedEntry) bool {
+	return index > log.Base && (index > log.Last() || decode.Differ(log.Term(index), done.Term))
+}
+
+func (w completeness) reportMissing(e model.Step, r *model.Leadership, index uint64, done model.CommittedEntry, evidence int) {
+	w.report(e, []int{r.Leader, done.Server}, []int{evidence},
+		"Server %d is leader of term %d, and its log %s. Server %d had committed index %d, of term %d, in term %d.",
+		r.Leader, r.Term, describeEntry(&r.Log, index), done.Server, index, done.Term, done.LeaderTerm)
 }
 
 // overstated reports whether e sends or applies an index that the server's recorded commitIndex never reached.
@@ -299,7 +335,7 @@ func overstated(c *model.Cluster, e model.Step) bool {
 	if e.Kind == trace.Send {
 		index = e.Message.Commit
 	}
-	return own != nil && c.Indexes.Plain() && own.Find(func(w *model.Write) bool { return w.AtLeast(index) || w.Fell() }) == nil
+	return own != nil && c.Indexes.Plain() && own.Highest < int64(index) && own.LastFall() == nil
 }
 
 // commitTrigger describes the recorded state with which a server applied or announced too much at e, or else

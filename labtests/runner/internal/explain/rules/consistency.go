@@ -1,7 +1,9 @@
 package rules
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
@@ -113,9 +115,10 @@ func (m mismatchedCommits) aloneCovers(k *model.Call, index uint64) bool {
 // watchSuccess checks each successful reply to an AppendEntries.
 func watchSuccess(c *model.Cluster, report model.Report) Watcher {
 	firstIndex := lowestStarted(c)
-	reach := map[int]uint64{} // by server: the highest index that its log can have
+	reach := map[int]uint64{}        // by server: the highest index that its log can have
+	ahead := map[int][]*model.Call{} // by receiver: the AppendEntries that began beyond that index
 	return func(e model.Step) {
-		raiseReach(c, reach, e)
+		raiseReach(c, reach, ahead, e)
 		if e.Kind == trace.Propose && !e.Flag && firstIndex > 1 {
 			reach[e.Server]++ // Start may have appended the command anyway
 		}
@@ -176,7 +179,7 @@ func contradicts(m *trace.Message, entry decode.Position) bool {
 }
 
 // raiseReach updates the highest index that each server's log can have.
-func raiseReach(c *model.Cluster, reach map[int]uint64, e model.Step) {
+func raiseReach(c *model.Cluster, reach map[int]uint64, ahead map[int][]*model.Call, e model.Step) {
 	raise := func(id int, index uint64) { reach[id] = max(reach[id], index) }
 	switch e.Kind {
 	case trace.Propose, trace.Receive:
@@ -191,19 +194,20 @@ func raiseReach(c *model.Cluster, reach map[int]uint64, e model.Step) {
 			raise(k.From, decode.LastCovered(k.Request)) // its own log
 		case k.Request.Type == trace.InstallSnapshot, k.Request.Index <= reach[k.To]: // k cannot justify itself
 			raise(k.To, decode.LastCarried(k.Request))
-			extendReach(c, reach, k.To)
+			reach[k.To], ahead[k.To] = extendReach(c.Server(k.To), reach[k.To], ahead[k.To])
+		case k.Is(trace.AppendEntries):
+			ahead[k.To] = append(ahead[k.To], k)
 		}
 	}
 }
 
-// extendReach adds the entries of the requests that are being handled concurrently.
-func extendReach(c *model.Cluster, reach map[int]uint64, id int) {
-	for before := uint64(0); before != reach[id]; {
-		before = reach[id]
-		for _, k := range c.Server(id).Open {
-			if m := k.Request; decode.Readable(m) && m.Type == trace.AppendEntries && m.Index <= reach[id] {
-				reach[id] = max(reach[id], decode.LastCovered(m))
-			}
-		}
+// extendReach adds the entries of the requests that s is handling concurrently. It also returns the requests that are
+// still beyond the new reach.
+func extendReach(s *model.Server, reach uint64, ahead []*model.Call) (uint64, []*model.Call) {
+	ahead = slices.DeleteFunc(ahead, func(k *model.Call) bool { return k.Replied >= 0 || k.Handled < s.StartedAt })
+	slices.SortFunc(ahead, func(a, b *model.Call) int { return cmp.Compare(a.Request.Index, b.Request.Index) })
+	for ; reach > 0 && len(ahead) > 0 && ahead[0].Request.Index <= reach; ahead = ahead[1:] {
+		reach = max(reach, decode.LastCovered(ahead[0].Request))
 	}
+	return reach, ahead
 }

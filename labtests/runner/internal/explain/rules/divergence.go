@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"slices"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
@@ -115,11 +116,9 @@ func watchUnverified(c *model.Cluster, report model.Report) Watcher {
 		}
 		s := c.Server(e.Server)
 		allowed := max(verified[s.ID], s.CommitAsLeader, s.Installed)
-		for _, k := range s.Open {
-			allowed = max(allowed, allows(k))
-		}
+		openAllows := func(k *model.Call) bool { return allows(k) >= e.Index }
 		digests[delivery{s.ID, e.Index}] = e.Digest
-		if k := latest[s.ID]; k != nil && e.Index > allowed && e.Index <= k.Request.Commit {
+		if k := latest[s.ID]; k != nil && e.Index > allowed && e.Index <= k.Request.Commit && !slices.ContainsFunc(s.Open, openAllows) {
 			unverified[delivery{s.ID, e.Index}] = k
 		}
 		before, differs := c.AppliedOther(e)

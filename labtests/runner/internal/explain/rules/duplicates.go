@@ -74,8 +74,9 @@ func duplicates(c *model.Cluster) map[int]duplicate {
 			}
 		}
 	}
+	firstOpen := slices.Min(slices.AppendSeq([]int{c.End}, maps.Values(open)))
 	for at, d := range again {
-		if s := starts[d.before.Text]; len(s) == 1 && !slices.ContainsFunc(slices.Collect(maps.Values(open)), func(begins int) bool { return begins < at }) {
+		if s := starts[d.before.Text]; len(s) == 1 && at <= firstOpen {
 			again[at] = duplicate{d.before, s[0]}
 		} else {
 			delete(again, at)

@@ -159,11 +159,10 @@ func mayBeSettled(c *model.Cluster, s *model.Server, index uint64) bool {
 // savedAfter returns the first Save of a server's Raft state after a position, unless the server is killed first.
 // At the instant of the kill, the test may already have replaced the persister.
 func savedAfter(c *model.Cluster, server, at int) (save model.Step, found bool) {
-	for e := range c.After(max(at, c.Begin)) {
+	for e := range c.StorageEvents(server, max(at, c.Begin)) {
 		switch {
 		case found && e.At > save.At:
 			return save, true
-		case e.Server != server:
 		case e.Kind == trace.Kill, e.Kind == trace.Make:
 			return model.Step{}, false
 		case e.Kind == trace.Save && e.Last > 0 && !found:

@@ -84,6 +84,9 @@ func watchShrinking(c *model.Cluster, report model.Report) Watcher {
 			compactions[s.ID] = max(0, compactions[s.ID]-1)
 			return
 		}
+		if s.Busy != 1 {
+			return
+		}
 		for _, k := range s.Open {
 			if handlesOnly(s, k) && endsBeforeTail(s, k) {
 				reportShrinking(c, report, k, before, e)

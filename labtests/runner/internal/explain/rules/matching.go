@@ -184,7 +184,7 @@ func watchLogMatching(c *model.Cluster, report model.Report) Watcher {
 		s := c.Server(e.Server)
 		if c.Reports(e, trace.Append) && hasPlausibleEntries(e) {
 			before := s.Log.Term(e.Index - 1)
-			for index := e.Index; index <= e.Last; index++ {
+			for index := range c.Entries(e.Index, e.Last) {
 				digest := uint64(0)
 				if index == e.Last {
 					digest = e.Digest

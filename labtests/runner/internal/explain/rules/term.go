@@ -2,7 +2,6 @@ package rules
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"pontoon.dev/go-shim/trace"
@@ -105,17 +104,27 @@ const (
 
 // higherTermReplies are the replies with a higher term that one incarnation received in one term.
 type higherTermReplies struct {
-	calls    []*model.Call
-	inFlight []*model.Call // when the last of them returned
+	calls []*model.Call
+	sent  int // how many requests the server had sent when the last of them returned
 }
 
-func (t *higherTermReplies) enough(c *model.Cluster, now time.Duration) bool {
+// outgoing tracks the requests of one server.
+type outgoing struct {
+	waiting []*model.Call   // from the oldest one that has not returned
+	settled []time.Duration // for each earlier one: when it and all before it had returned
+}
+
+func (o *outgoing) settle(now time.Duration) {
+	for len(o.waiting) > 0 && o.waiting[0].Returned >= 0 {
+		o.waiting, o.settled = o.waiting[1:], append(o.settled, now)
+	}
+}
+
+func (t *higherTermReplies) enough(o *outgoing, now time.Duration) bool {
 	if t == nil || len(t.calls) < minHigherReplies {
 		return false
 	}
-	return !slices.ContainsFunc(append(t.inFlight, t.calls...), func(k *model.Call) bool {
-		return k.Returned < 0 || now-c.Trace.Events[k.Returned].At <= replyGrace
-	})
+	return t.sent <= len(o.settled) && now-o.settled[t.sent-1] > replyGrace
 }
 
 // watchHigherReplies finds a server that still claims to lead long after several replies with a higher term.
@@ -125,14 +134,18 @@ func watchHigherReplies(c *model.Cluster, report model.Report) Watcher {
 		term                uint64
 	}
 	learned := map[office]*higherTermReplies{}
-	inFlight := map[int][]*model.Call{} // by sender
+	requests := map[int]*outgoing{} // by sender
 	return func(e model.Step) {
 		switch k := c.Calls[model.MessageID(e)]; {
 		case k == nil:
 		case e.Kind == trace.Send:
-			inFlight[k.From] = append(inFlight[k.From], k)
+			if requests[k.From] == nil {
+				requests[k.From] = &outgoing{}
+			}
+			requests[k.From].waiting = append(requests[k.From].waiting, k)
 		case e.Kind == trace.Return:
-			inFlight[k.From] = slices.DeleteFunc(inFlight[k.From], func(other *model.Call) bool { return other == k })
+			o := requests[k.From]
+			o.settle(e.At)
 			if !e.Flag || !k.HasReply() || k.Reply.Term <= k.Request.Term || e.At-c.Trace.Events[k.Sent].At > promptly {
 				break
 			}
@@ -141,11 +154,11 @@ func watchHigherReplies(c *model.Cluster, report model.Report) Watcher {
 				learned[at] = &higherTermReplies{}
 			}
 			if t := learned[at]; len(t.calls) < minHigherReplies {
-				t.calls, t.inFlight = append(t.calls, k), slices.Clone(inFlight[k.From])
+				t.calls, t.sent = append(t.calls, k), len(o.settled)+len(o.waiting)
 			}
 		}
 		if s := c.Server(e.Server); e.ClaimsLeadership() && s.Up {
-			if t := learned[office{s.ID, s.Incarnation, e.Term}]; t.enough(c, c.CallBegan(e, 0)) {
+			if t := learned[office{s.ID, s.Incarnation, e.Term}]; t.enough(requests[s.ID], c.CallBegan(e, 0)) {
 				k := t.calls[0]
 				report(e, []int{k.From, k.To}, []int{k.Replied, k.Returned},
 					"Server %d still claimed to be leader of term %d after server %d had replied with term %d (%s).",
@@ -290,7 +303,7 @@ func reportTermFall(c *model.Cluster, report model.Report, e model.Step, p termP
 	s := c.Server(decode.Owner(e.Event))
 	own := c.Value(s.ID, trace.StateTerm, e.Pos)
 	evidence := []int{p.earlierAt}
-	if own.AtLeast(p.earlier) && own.Find((*model.Write).Fell) == nil {
+	if own.AtLeast(p.earlier) && own.LastFall() == nil {
 		report(e, []int{s.ID}, evidence, "Server %d %s, but had %v.", s.ID, c.ShowedTerm(e.Pos, p.now), own,
 			finding.Retitle("A server reported a term below its currentTerm"))
 		return

@@ -3,6 +3,7 @@ package rules
 import (
 	"fmt"
 	"slices"
+	"sort"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
@@ -205,6 +206,9 @@ func tally(c *model.Cluster, report model.Report, stale bool) Watcher {
 	late := map[int][]*model.Call{} // by candidate: votes that arrived in a later term
 	checked := map[seat]bool{}
 	grant := func(voter, to int, term uint64) {
+		if checked[seat{Server: to, Term: term}] {
+			return
+		}
 		if votes[seat{Server: to, Term: term}] == nil {
 			votes[seat{Server: to, Term: term}] = map[int]bool{to: true}
 		}
@@ -215,9 +219,10 @@ func tally(c *model.Cluster, report model.Report, stale bool) Watcher {
 		if checked[at] {
 			return
 		}
-		checked[at] = true
 		grant(leader, leader, term)
 		have, q := votes[at], c.Quorum(c.Server(leader))
+		checked[at] = true
+		delete(votes, at)
 		if !q.Known() || !seesAllVotes(c) || q.Agrees(func(id int) bool { return have[id] || c.Unrecorded(id) }) {
 			return
 		}
@@ -257,9 +262,11 @@ func seesAllVotes(c *model.Cluster) bool {
 // arrivedInTerm returns the votes of older terms that reached a candidate in its current term.
 func arrivedInTerm(c *model.Cluster, late []*model.Call, in decode.ServerTerm) []*model.Call {
 	s := c.Server(in.Server)
-	return slices.DeleteFunc(slices.Clone(late), func(k *model.Call) bool {
-		return k.Request.Term >= in.Term || s.SeenTerm != in.Term || k.Returned <= s.SeenTermAt
-	})
+	if s.SeenTerm != in.Term {
+		return nil
+	}
+	late = late[sort.Search(len(late), func(i int) bool { return late[i].Returned > s.SeenTermAt }):]
+	return slices.DeleteFunc(slices.Clone(late), func(k *model.Call) bool { return k.Request.Term >= in.Term })
 }
 
 func describeTally(c *model.Cluster, e model.Step, in decode.ServerTerm, voters map[int]bool) string {

@@ -136,9 +136,9 @@ func (c *contradiction) classify() *trace.Operation {
 		return nil
 	}
 	for _, w := range slices.Backward(writes) {
-		if c.mustShow(w) && !strings.Contains(output, w.Value) && slices.ContainsFunc(c.ops, func(op *trace.Operation) bool {
+		if !strings.Contains(output, w.Value) && slices.ContainsFunc(c.ops, func(op *trace.Operation) bool {
 			return op.Returned < c.last.Invoked && (op == w || strings.Contains(op.Output, w.Value))
-		}) {
+		}) && c.mustShow(w) {
 			c.add("The last result lacks the value of %s.", phrase.Operation(w))
 			c.explainMissing(c.execution(w, c.At), slices.ContainsFunc(writes, func(later *trace.Operation) bool {
 				return later.Method == "Append" && later.Invoked > w.Returned && strings.Contains(output, later.Value)

@@ -163,6 +163,7 @@ func (x *search) impossible(w window) bool {
 // smallest returns operations of one key that cannot be linearized, in the order of their calls, or
 // nil. They end as early as possible, and the contradiction needs each of them.
 func (x *search) smallest(history []*trace.Operation) []*trace.Operation {
+	history = slices.Clone(history) // for dropPast
 	reads := slices.DeleteFunc(slices.Clone(history), func(op *trace.Operation) bool { return !op.HasOutput })
 	// after returns the position by which all operations have returned that began before the nth read after a position.
 	after := func(at, n int) int {
@@ -171,16 +172,15 @@ func (x *search) smallest(history []*trace.Operation) []*trace.Operation {
 			return math.MaxInt
 		}
 		end := reads[next].Invoked
-		for _, op := range history {
-			if op.Invoked > at && op.Invoked < reads[next].Invoked {
-				end = max(end, op.Returned)
-			}
+		for _, op := range history[invokedBefore(history, at+1):invokedBefore(history, reads[next].Invoked)] {
+			end = max(end, op.Returned)
 		}
 		return end
 	}
 	for first, from := 0, 0; first == 0 || first < len(reads); first += windowReads / 2 {
 		if first > 0 {
 			from = reads[first].Invoked
+			history = dropPast(history, from)
 		}
 		// A slow operation is in a window with the reads before it, and with some after its return.
 		if to := after(after(from-1, windowReads), 2); x.impossible(between(history, from, to)) {
@@ -216,4 +216,25 @@ func (x *search) reduce(w window, candidates []*trace.Operation) window {
 		return x.reduce(x.reduce(w, candidates[:half]), candidates[half:])
 	}
 	return w
+}
+
+// invokedBefore returns how many operations were called before a position.
+func invokedBefore(history []*trace.Operation, at int) int {
+	return sort.Search(len(history), func(i int) bool { return history[i].Invoked >= at })
+}
+
+// dropPast removes, in place, the operations that make no difference to a window that begins at a position or later.
+// One finished write stays, because it makes the initial value unknown.
+func dropPast(history []*trace.Operation, from int) []*trace.Operation {
+	kept, hasWrite := invokedBefore(history, from), false
+	for _, op := range slices.Backward(history[:kept]) {
+		finished := hasResult(op) && op.Returned < from
+		if op.Method == "Get" || (finished && hasWrite) {
+			continue
+		}
+		hasWrite = hasWrite || finished
+		kept--
+		history[kept] = op
+	}
+	return history[kept:]
 }

@@ -19,7 +19,8 @@ type test struct {
 	operations []trace.Operation
 	requests   []*request // in the order in which they were sent
 	byID       map[uint64]*request
-	groups     map[uint16]string // names; empty if there is only one group
+	groups     map[uint16]string               // names; empty if there is only one group
+	lines      map[trace.LineKind][]trace.Line // the results of linesOf
 }
 
 // member is a server of a group.
@@ -39,6 +40,7 @@ type request struct {
 
 func newTest(r *model.Run) *test {
 	t := &test{Run: r, operations: trace.Operations(r.Trace.Events[r.Begin:r.FailedAt]), groups: map[uint16]string{}}
+	t.lines = map[trace.LineKind][]trace.Line{}
 	for i := range t.operations {
 		op := &t.operations[i]
 		if op.Invoked += r.Begin; op.Returned >= 0 {

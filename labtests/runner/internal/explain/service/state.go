@@ -15,12 +15,17 @@ import (
 )
 
 // linesOf returns the recorded lines of one kind.
-func (t *test) linesOf(kind trace.LineKind) (all []trace.Line) {
+func (t *test) linesOf(kind trace.LineKind) []trace.Line {
+	all, known := t.lines[kind]
+	if known {
+		return all
+	}
 	for _, l := range t.Trace.Lines {
 		if l.Kind == kind {
 			all = append(all, l)
 		}
 	}
+	t.lines[kind] = all
 	return all
 }
 
@@ -199,11 +204,7 @@ func (c *contradiction) followStored(w execution) bool {
 	if len(w.entries) == 0 || !slices.ContainsFunc(stored, func(l trace.Line) bool { return l.Name != "" }) {
 		return false
 	}
-	delivery := func(l trace.Line) model.Step {
-		return c.first(c.Begin, func(e model.Step) bool {
-			return e.Kind == trace.Receive && e.Group == l.Group && e.Server == l.Server && int64(e.Index) == l.Value
-		})
-	}
+	deliveries := c.firstDeliveries()
 	changes := slices.DeleteFunc(slices.Clone(stored), func(l trace.Line) bool { return !strings.HasSuffix(l.Name, keyLabel(w.Key)) })
 	own := slices.IndexFunc(changes, func(l trace.Line) bool {
 		return slices.ContainsFunc(w.entries, func(e model.Step) bool { return e.Group == l.Group && int64(e.Index) == l.Value })
@@ -218,7 +219,7 @@ func (c *contradiction) followStored(w execution) bool {
 	}
 	held := changes[own]
 	for _, l := range changes[own+1:] {
-		e := delivery(l)
+		e := deliveries[delivery{member{l.Group, l.Server}, l.Value}]
 		if e.Event == nil || e.Pos > c.At {
 			continue
 		}
@@ -243,4 +244,21 @@ func (c *contradiction) followStored(w execution) bool {
 		return true
 	}
 	return false
+}
+
+// delivery is a log index on one server's applyCh.
+type delivery struct {
+	member
+	index int64
+}
+
+// firstDeliveries returns the first event of each delivery before the failure.
+func (t *test) firstDeliveries() map[delivery]model.Step {
+	all := map[delivery]model.Step{}
+	for e := range t.Between(t.Begin, t.FailedAt) {
+		if d := (delivery{memberOf(e), int64(e.Index)}); e.Kind == trace.Receive && all[d].Event == nil {
+			all[d] = e
+		}
+	}
+	return all
 }

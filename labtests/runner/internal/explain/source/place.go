@@ -134,7 +134,7 @@ func (p Place) AfterStrayIndex(t *trace.Trace) Place {
 func (s *selection) strayWrite(last *model.Write, at int) *model.Write {
 	run := &model.Run{Trace: s.Trace, Recorded: s.recorded}
 	isPastEnd := last.Value > 1 && run.LogBelow(last.Server, last.Before, uint64(last.Value-1))
-	snapshot, fall := s.value(last.Server, trace.StateSnapshot, at), last.Find((*model.Write).Fell)
+	snapshot, fall := s.value(last.Server, trace.StateSnapshot, at), last.LastFall()
 	switch {
 	case isPastEnd && (last.Field == trace.StateNext || last.Field == trace.StateCommit):
 		return last

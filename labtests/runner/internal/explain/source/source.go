@@ -23,13 +23,14 @@ const (
 // Attach adds to each finding the lines behind its events. The first one also gets the last writes of its servers.
 func Attach(t *trace.Trace, found []finding.Finding) {
 	for i := range found {
-		f, s := &found[i], newSelection(t)
+		f := &found[i]
 		if !covers(t, f.At) || f.Lines.Title != "" {
 			if len(f.Brief) == 0 {
 				f.Brief = f.Lines.Lines
 			}
 			continue
 		}
+		s := newSelection(t)
 		s.service = f.Rule.Read == finding.PageServices
 		s.addEvent(f.At)
 		if i > 0 || f.Harmless {

@@ -39,7 +39,7 @@ func truncation(w *model.Write) *model.Write {
 	if w.Field != trace.StateLogLength && w.Field != trace.StateLogIndex {
 		return nil
 	}
-	return w.Find((*model.Write).Fell)
+	return w.LastFall()
 }
 
 // members returns the servers that had started before an event, and which of them were killed.
