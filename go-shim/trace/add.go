@@ -15,15 +15,15 @@ import (
 // The event goes after the last complete record, and replaces a partly written one. A time that is
 // earlier than that record's, such as the zero time, is moved up to it.
 //
-// AddFailure also works on a trace that has reached its size limit, which stays marked as full. If
-// [Read] would reject the trace, with or without the event, AddFailure returns an error and changes
-// nothing.
+// AddFailure also works on a trace that has reached its size limit, which stays marked as full, and
+// on one that is too long for [Read]. If the trace is corrupt or has no room for the event, AddFailure
+// returns an error and changes nothing.
 func AddFailure(path, text string, at time.Time) error {
-	return addFailure(path, text, at, maxFile, maxEvents)
+	return addFailure(path, text, at, maxFile)
 }
 
-// addFailure is AddFailure with limits of a file's bytes and of events.
-func addFailure(path, text string, at time.Time, bytes int64, events int) error {
+// addFailure is AddFailure with a limit of a file's bytes.
+func addFailure(path, text string, at time.Time, bytes int64) error {
 	paths, err := filesOf(path)
 	if err != nil {
 		return err
@@ -33,9 +33,6 @@ func addFailure(path, text string, at time.Time, bytes int64, events int) error 
 	for _, file := range paths {
 		t, err := scanFile(file, func(e Event) error {
 			there = there || e.Kind == Failure && e.Server == None
-			if events--; events < 0 {
-				return errTooMany
-			}
 			return nil
 		})
 		if err != nil {
@@ -51,8 +48,6 @@ func addFailure(path, text string, at time.Time, bytes int64, events int) error 
 		return nil
 	case last.at == 0:
 		return fmt.Errorf("trace: %s: nothing was recorded", path)
-	case events == 0:
-		return fmt.Errorf("trace: %s: %w", path, errTooMany)
 	}
 	since := max(0, at.UnixNano()-last.now)
 	if at.IsZero() || since >= maxGap {

@@ -113,21 +113,18 @@ func TestAddFailureLeavesAlone(t *testing.T) {
 	damaged[len(whole)+2] = 99
 	text := strings.Repeat("x", 2*maxText)
 	for _, test := range []struct {
-		b      []byte
-		bytes  int64
-		events int
-		want   string
+		b     []byte
+		bytes int64
+		want  string
 	}{
-		{whole, int64(len(whole)) + maxText, maxEvents, "no room for another event"},
-		{whole, maxFile, len(recorded()), "events"},
-		{whole, maxFile, len(recorded()) - 1, "events"},
-		{damaged, maxFile, maxEvents, "unknown event kind 99"},
-		{nil, maxFile, maxEvents, "nothing was recorded"},
-		{make([]byte, 1<<10), maxFile, maxEvents, "nothing was recorded"},
-		{[]byte("notes of a student, longer than a header"), maxFile, maxEvents, "not a Pontoon trace"},
+		{whole, int64(len(whole)) + maxText, "no room for another event"},
+		{damaged, maxFile, "unknown event kind 99"},
+		{nil, maxFile, "nothing was recorded"},
+		{make([]byte, 1<<10), maxFile, "nothing was recorded"},
+		{[]byte("notes of a student, longer than a header"), maxFile, "not a Pontoon trace"},
 	} {
 		path := write(t, t.TempDir(), "a.trace", test.b)
-		if err := addFailure(path, text, time.Time{}, test.bytes, test.events); err == nil || !strings.Contains(err.Error(), test.want) {
+		if err := addFailure(path, text, time.Time{}, test.bytes); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%v, want %q", err, test.want)
 		}
 		if left, err := os.ReadFile(path); err != nil || !bytes.Equal(left, test.b) {
@@ -135,7 +132,7 @@ func TestAddFailureLeavesAlone(t *testing.T) {
 		}
 	}
 	path := write(t, t.TempDir(), "a.trace", whole)
-	if err := addFailure(path, text, time.Time{}, int64(len(whole))+maxText+maxFixed, len(recorded())+1); err != nil {
+	if err := addFailure(path, text, time.Time{}, int64(len(whole))+maxText+maxFixed); err != nil {
 		t.Error(err)
 	}
 	if err := AddFailure(filepath.Join(t.TempDir(), "missing"), text, time.Time{}); err == nil {

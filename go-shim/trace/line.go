@@ -220,9 +220,6 @@ func (p *part) keepLine(e *Event) error {
 	if e.Message == nil || max(e.LogTerm, e.Last) >= uint64(len(p.names)) {
 		return errors.New("a line is corrupt")
 	}
-	if len(p.lines) == maxEvents {
-		return errTooMany
-	}
 	ahead := e.Message.Term
 	if ahead >= uint64(maxGap) {
 		ahead = 0

@@ -2,7 +2,6 @@ package trace
 
 import (
 	"errors"
-	"fmt"
 	"hash/maphash"
 	"sort"
 	"time"
@@ -27,9 +26,8 @@ const (
 )
 
 var (
-	errTooMany = fmt.Errorf("the trace has over %d events", maxEvents)
-	errEnough  = errors.New("there are more events")
-	seed       = maphash.MakeSeed()
+	errEnough = errors.New("there are more events")
+	seed      = maphash.MakeSeed()
 )
 
 // newPart has room for so many events.
@@ -38,7 +36,7 @@ func newPart(events int) part {
 }
 
 // keep is for scan: it takes at most so many events.
-func (p *part) keep(limit int, beyond error) func(e Event) error {
+func (p *part) keep(limit int) func(e Event) error {
 	return func(e Event) error {
 		if e.Kind == printed {
 			p.prints = append(p.prints, Print{At: e.At, Before: len(p.events), Text: e.Text})
@@ -48,7 +46,7 @@ func (p *part) keep(limit int, beyond error) func(e Event) error {
 			return p.keepLine(&e)
 		}
 		if len(p.events) == limit {
-			return beyond
+			return errEnough
 		}
 		e.Text = p.text(e.Text)
 		if e.Message != nil {

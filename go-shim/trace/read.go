@@ -3,6 +3,7 @@ package trace
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -18,9 +20,8 @@ const Extension = ".trace"
 
 // What a trace may have.
 const (
-	maxFile   = 1 << 30 // bytes of a file
-	maxEvents = 1 << 24
-	maxStart  = 1 << 62 // when a file was begun, Unix ns
+	maxFile  = 1 << 30 // bytes of a file
+	maxStart = 1 << 62 // when a file was begun, Unix ns
 	// maxSpan is the longest time within a file; maxGap the longest between
 	// two records of one clock. A longer one, and one that is negative, is a
 	// change of clocks: a bubble of testing/synctest begins in the year 2000.
@@ -31,23 +32,45 @@ const (
 // Read reads the given files, and all .trace files in the given directories, and merges them by
 // time. The events of one file keep their order, even if its clock jumped. A record that was partly
 // written when a process exited is omitted. Any other invalid data is an error that gives its
-// position.
+// position. A trace that is too long gives [ErrTooLong], before any of it is held in memory.
 func Read(paths ...string) (*Trace, error) {
-	t, _, err := read(paths, maxEvents, errTooMany, 0)
+	files, err := allFiles(paths)
+	if err != nil {
+		return nil, err
+	}
+	records, err := measureAll(files)
+	if err != nil {
+		return nil, err
+	}
+	t, _, err := read(files, maxRecords, func(i int) (kept, outlined int) { return records[i], 0 })
 	return t, err
 }
 
 // ReadFirst is like [Read], but returns only the beginning of the trace: it stops reading each file
 // after the given number of events. The boolean result is true if events were left out.
 func ReadFirst(path string, most int) (t *Trace, more bool, err error) {
-	return read([]string{path}, min(most, maxEvents), errEnough, 0)
+	files, err := filesOf(path)
+	if err != nil {
+		return nil, false, err
+	}
+	most = min(most, maxRecords/2/len(files)) // the other half is for prints and lines
+	return read(files, most, func(i int) (kept, outlined int) { return measure(files[i], most).records, 0 })
 }
 
 // ReadLast is like [Read], but keeps the details only of the given number of records at the end of each
 // file. Of the earlier part it keeps an outline: the starts and stops of tests and servers, links, accepted
 // and applied commands, the clients' operations, and the lines that belong to no other event.
+// The error is [ErrTooLong] if even that is too long.
 func ReadLast(path string, detailed int) (*Trace, error) {
-	t, _, err := read([]string{path}, maxEvents, errTooMany, max(detailed, 1))
+	files, err := filesOf(path)
+	if err != nil {
+		return nil, err
+	}
+	t, _, err := read(files, maxRecords, func(i int) (kept, outlined int) {
+		records := measure(files[i], math.MaxInt).records
+		kept = min(records, max(detailed, 1))
+		return kept, records - kept
+	})
 	return t, err
 }
 
@@ -74,28 +97,17 @@ func outline(first int, see func(e Event) error) func(e Event) error {
 	}
 }
 
-// read reads at most so many events. If there are more they are left out where
-// beyond is errEnough, and otherwise that is the error. If detailed is not 0, see ReadLast.
-func read(paths []string, most int, beyond error, detailed int) (*Trace, bool, error) {
-	var files []string
-	for _, path := range paths {
-		found, err := filesOf(path)
-		if err != nil {
-			return nil, false, err
-		}
-		files = append(files, found...)
-	}
+// read reads at most so many events of each file. For the file at an index, plan returns how many records to make
+// room for, and how many at its beginning to outline.
+func read(files []string, most int, plan func(i int) (kept, outlined int)) (*Trace, bool, error) {
 	var parts []part
 	// What comes later is not known of each file: because it was not read, or not recorded.
 	until, end := time.Duration(math.MaxInt64), time.Duration(math.MaxInt64)
-	full, left, seed := false, most, uint64(0)
-	for _, path := range files {
-		records, outlined := countFile(path, left), 0
-		if detailed > 0 {
-			outlined = max(0, records-detailed)
-		}
-		p := newPart(records - outlined)
-		last, err := scanFile(path, outline(outlined, p.keep(left, beyond)))
+	full, budget, seed := false, maxRecords, uint64(0)
+	for i, path := range files {
+		kept, outlined := plan(i)
+		p := newPart(kept)
+		last, err := scanFile(path, outline(outlined, limited(&budget, p.keep(most))))
 		switch {
 		case errors.Is(err, errEnough) && len(p.events) == 0:
 			until = min(until, time.Duration(last.now))
@@ -103,9 +115,6 @@ func read(paths []string, most int, beyond error, detailed int) (*Trace, bool, e
 			until = min(until, p.events[len(p.events)-1].At)
 		case err != nil:
 			return nil, false, err
-		}
-		if beyond != errEnough {
-			left -= len(p.events)
 		}
 		if last.full {
 			full, end = true, min(end, time.Duration(last.now))
@@ -131,6 +140,18 @@ func read(paths []string, most int, beyond error, detailed int) (*Trace, bool, e
 		}
 	}
 	return t, more, nil
+}
+
+// allFiles is filesOf for several paths.
+func allFiles(paths []string) (files []string, err error) {
+	for _, path := range paths {
+		found, err := filesOf(path)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, found...)
+	}
+	return files, nil
 }
 
 // filesOf is a file, or the trace files of a directory.
@@ -169,21 +190,28 @@ func merge(parts []part) ([]Event, time.Time) {
 	if len(parts) == 1 {
 		return relative(parts[0].events)
 	}
+	// The parts that have events left, by the time of the next one. Of equals, the earlier part comes first.
+	var queue []int
+	order := func(a, b int) int { return cmp.Or(cmp.Compare(parts[a].events[0].At, parts[b].events[0].At), a-b) }
 	total := 0
 	for i := range parts {
-		total += len(parts[i].events)
-	}
-	events := make([]Event, 0, total)
-	for len(events) < total {
-		var next *part
-		for i := range parts {
-			p := &parts[i]
-			if len(p.events) > 0 && (next == nil || p.events[0].At < next.events[0].At) {
-				next = p
-			}
+		if total += len(parts[i].events); len(parts[i].events) > 0 {
+			queue = append(queue, i)
 		}
-		events = append(events, next.events[0])
-		next.events = next.events[1:]
+	}
+	slices.SortFunc(queue, order)
+	events := make([]Event, 0, total)
+	for len(queue) > 0 {
+		first := queue[0]
+		p := &parts[first]
+		events, p.events = append(events, p.events[0]), p.events[1:]
+		if len(p.events) == 0 {
+			p.events, queue = nil, queue[1:]
+			continue
+		}
+		place, _ := slices.BinarySearchFunc(queue[1:], first, order)
+		copy(queue, queue[1:place+1])
+		queue[place] = first
 	}
 	return relative(events)
 }
@@ -197,30 +225,6 @@ func relative(events []Event) ([]Event, time.Time) {
 		events[i].At -= events[0].At
 	}
 	return events, begin
-}
-
-// countFile returns how many events a file seems to have, at most limit. What is
-// wrong with it is found when it is read.
-func countFile(path string, limit int) int {
-	f, err := os.Open(path)
-	if err != nil {
-		return 0
-	}
-	defer f.Close()
-	r := bufio.NewReaderSize(io.LimitReader(f, maxFile), 64<<10)
-	_, _ = r.Discard(headerSize)
-	record, n := make([]byte, 1<<16), 0
-	for n < limit {
-		if _, err := io.ReadFull(r, record[:sizeBytes]); err != nil {
-			break
-		}
-		size := int(binary.LittleEndian.Uint16(record))
-		if _, err := io.ReadFull(r, record[:size]); size == 0 || err != nil {
-			break
-		}
-		n++
-	}
-	return n
 }
 
 // scanFile is scan for a file.

@@ -31,7 +31,7 @@ func sized(record []byte) []byte {
 
 func readBytes(b []byte) (*Trace, int64, error) {
 	p := newPart(0)
-	last, err := scan(bufio.NewReader(bytes.NewReader(b)), p.keep(maxEvents, errTooMany))
+	last, err := scan(bufio.NewReader(bytes.NewReader(b)), p.keep(maxRecords))
 	if err != nil {
 		return nil, last.at, err
 	}
@@ -196,10 +196,10 @@ func TestCallsShareTheirRequest(t *testing.T) {
 func TestTooManyEvents(t *testing.T) {
 	b := fileOf(0, recorded()...)
 	all, three := newPart(0), newPart(0)
-	if _, err := scan(bufio.NewReader(bytes.NewReader(b)), all.keep(len(recorded()), errTooMany)); err != nil || len(all.events) != len(recorded()) {
+	if _, err := scan(bufio.NewReader(bytes.NewReader(b)), all.keep(len(recorded()))); err != nil || len(all.events) != len(recorded()) {
 		t.Fatalf("%d events: %v", len(all.events), err)
 	}
-	if _, err := scan(bufio.NewReader(bytes.NewReader(b)), three.keep(3, errTooMany)); err == nil {
+	if _, err := scan(bufio.NewReader(bytes.NewReader(b)), three.keep(3)); err == nil {
 		t.Fatal("3 events were allowed, and more were read")
 	}
 }

@@ -42,10 +42,18 @@ func (t *Tracer) read(path string, first *trace.Trace, o explain.Options) (*read
 		return head, nil
 	}
 	until := first.Events[len(first.Events)-1].At.Seconds()
-	head.part, head.note = "the beginning", fmt.Sprintf("The trace is long, so Raft's rules were checked only up to %.4f s.\nTo check all of it: %s", until, passes.ExplainCommand(path))
+	head.part, head.note = "the beginning", fmt.Sprintf("The trace is long, so Raft's rules were checked only up to %.4f s.", until)
+	if trace.CheckLength(path) == nil {
+		head.note += "\nTo check all of it: " + passes.ExplainCommand(path)
+	}
+	t.outlining.Lock()
+	defer t.outlining.Unlock()
+	if t.ctx.Err() != nil {
+		return head, nil
+	}
 	last, err := tracefile.ReadLast(path, t.most/2)
-	if err != nil {
-		return head, nil // it has more events than labrun reads
+	if err != nil || t.ctx.Err() != nil {
+		return head, nil // even its outline is too long, or the user does not want to wait
 	}
 	o.Outlined = true
 	tail := &reading{last, Findings(last, o), "the end", head.note}

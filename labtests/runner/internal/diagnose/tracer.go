@@ -33,6 +33,8 @@ type Tracer struct {
 	pages     atomic.Int32
 	known     sync.Map // rules that broke in tests that passed, by ID
 
+	outlining sync.Mutex // an outline may take gigabytes, so parallel runs take turns
+
 	experiments *Experiments // nil if there are none
 	subjects    sync.Map     // of the failed runs that may be shown, by passes.Run.Base
 	examined    int          // by the goroutine that shows them

@@ -120,18 +120,12 @@ func readTrace(paths []string) (*trace.Trace, error) {
 	if err := checkOneTest(files, strings.Join(paths, ", ")); err != nil {
 		return nil, err
 	}
-	if len(paths) > 1 {
-		return tracefile.Read(paths...)
-	}
-	t, more, err := tracefile.ReadFirst(paths[0], maxEvents)
-	if more {
-		fmt.Fprintf(os.Stderr, "labrun: the trace is too long; only its first %d events are read\n", len(t.Events))
+	t, err := tracefile.Read(paths...)
+	if errors.Is(err, trace.ErrTooLong) {
+		return nil, fmt.Errorf("%s: %w. Record a shorter run, or name fewer files", strings.Join(paths, ", "), trace.ErrTooLong)
 	}
 	return t, err
 }
-
-// maxEvents is how many events of a trace are read.
-const maxEvents = 1 << 24
 
 // beginsWithin is by which event a trace tells of its test.
 const beginsWithin = 1000
