@@ -36,8 +36,8 @@ var subcommands = []subcommand{
 		testcmd.CommandWith(checkcmd.AfterFailure)},
 	{"check", "check a Raft against the rules of the paper, one small scenario at a time", checkcmd.Command},
 	{"all", "test every lab that you have written: with -race, with check, and then with go test", allcmd.Command},
-	{"explain", "report what went wrong in a recorded test", explaincmd.Command},
-	{"guide", "print a page of the guide to common Raft bugs", guide.Command},
+	{"explain", "report what went wrong in a recorded test", abandonOnSignal(explaincmd.Command)},
+	{"guide", "print a page of the guide to common Raft bugs", abandonOnSignal(guide.Command)},
 	{"new", "start a Raft in Rust (labrun new rust DIR), or copy the one for the guide's exercises", newcmd.Command},
 	{"attach", "put Pontoon into the current checkout, so that plain go test uses it", attach.Attach},
 	{"detach", "undo attach", attach.Detach},
@@ -46,6 +46,21 @@ var subcommands = []subcommand{
 	{"bench", "benchmark Pontoon against other Rafts or another Pontoon checkout", bench.Command},
 	{"mutants", "enable each deliberate bug in turn and report which tests detect it", mutants.Command},
 	{"version", "print labrun's version and platform", cli.VersionCommand},
+}
+
+// abandonOnSignal makes a command return as soon as a signal arrives, even while it computes, reads or writes. It
+// is for commands that start no process and have nothing to clean up. Their work ends when main exits.
+func abandonOnSignal(run func(context.Context, []string) error) func(context.Context, []string) error {
+	return func(ctx context.Context, args []string) error {
+		done := make(chan error, 1)
+		go func() { done <- run(ctx, args) }()
+		select {
+		case err := <-done:
+			return err
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
 }
 
 // partName matches a lab's number or one of its parts, such as 3B.
