@@ -2,8 +2,10 @@ package diagnose
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -114,5 +116,33 @@ func TestFindingOfAnAbandonedAttemptIsKept(t *testing.T) {
 		if err != nil || len(recorded.Events) != 6 || !strings.Contains(finding, "Two servers were leader in the same term") {
 			t.Errorf("%s: the violation is lost (%v): %+v", verdict, err, run)
 		}
+	}
+}
+
+// The run keeps its verdict and is explained, and the report does not suggest a command that would reject the trace.
+func TestTraceBeyondTheLimitIsExplainedInParts(t *testing.T) {
+	tr := newTestTracer(t, 100)
+	run := &passes.Run{Outcome: virtual.Outcome{Test: "TestTwoLeaders2A", Verdict: virtual.Fail}, Pass: 1}
+	run.Failure.Text = "two leaders"
+	tr.Begin(run.Test, run.Pass)
+	r, err := trace.Create(filepath.Join(tr.recording, run.Base(), "1.trace"), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.RecordAll(fixture.TwoLeaders[:6])
+	batch := slices.Repeat([]trace.Event{{Kind: trace.Leave, Peer: trace.None}}, 1000)
+	for range 5001 {
+		r.RecordAll(batch)
+	}
+	if err := r.Close(); err != nil {
+		t.Fatal(err)
+	}
+	tr.End(run)
+	if err := trace.CheckLength(run.Trace); !errors.Is(err, trace.ErrTooLong) {
+		t.Fatalf("the trace is within the limit: %v", err)
+	}
+	said := strings.Join(strings.Fields(strings.Join(run.Report, " ")), " ")
+	if !run.Failed() || !strings.Contains(said, "Two servers were leader in the same term") || strings.Contains(said, "To check all of it") {
+		t.Errorf("the verdict is %s, with the report:\n%s", run.Verdict, said)
 	}
 }
