@@ -111,7 +111,8 @@ func (s shape) script(n int) string {
 	for _, part := range s.parts {
 		for i := 1; i == 1 || (i <= n && strings.Contains(part, "$")); i++ {
 			now++
-			numbers := strings.NewReplacer("$-", strconv.Itoa(i-1), "$+", strconv.Itoa(i+1), "$", strconv.Itoa(i), "%", strconv.Itoa(n), "@", strconv.Itoa(now))
+			numbers := strings.NewReplacer("$-", strconv.Itoa(i-1), "$+", strconv.Itoa(i+1), "$", strconv.Itoa(i),
+				"%", strconv.Itoa(n), "@", strconv.Itoa(now))
 			text.WriteString(numbers.Replace(strings.ReplaceAll(part, ";", "\n")) + "\n")
 		}
 	}

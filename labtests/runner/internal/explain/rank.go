@@ -145,7 +145,8 @@ func reachedService(c *model.Cluster, b violation, path *service.Path) bool {
 		return false
 	}
 	repeated := repeatsEntry(c, b.Step)
-	if before := c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: b.Index - 1}]; b.Rule.Is(rules.ApplyOrder) && !repeated && before.Event == nil && !c.WasStarted(b.Index-1) {
+	before := c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: b.Index - 1}]
+	if b.Rule.Is(rules.ApplyOrder) && !repeated && before.Event == nil && !c.WasStarted(b.Index-1) {
 		return false // the gap is an entry of Raft's own, which no server delivers
 	}
 	return path.Contains(b.Step, decode.Owner(b.Event), b.highest, b.Rule.Is(rules.ApplyOrder), repeated)
