@@ -62,7 +62,7 @@ func CallWithoutRaft() {
 	if !virtual {
 		return
 	}
-	requireYields()
+	interleaveHandlers()
 	rpcTimes := 1
 	if rand.IntN(slowCallOneIn) == 0 {
 		rpcTimes = 2

@@ -23,7 +23,7 @@ import (
 // Raft needs some timeliness, so these delays fall into stalls. A stall lasts at most maxStall
 // and is followed by a rest that is restFactor times as long. However many slow places a chain
 // of goroutines and RPCs passes, it loses no more time than on a machine that pauses that way.
-// A few tests also get longer delays: see longDelay.
+// A few tests also get longer delays: see longDelay. New goroutines get short ones: see lateStart.
 const (
 	maxStall   = 20 * time.Millisecond
 	restFactor = 3
@@ -38,6 +38,7 @@ type strategy struct {
 	slowRate  uint64 // of the places, to be slow
 	stallRate uint64 // of the visits of a slow place, to start a stall
 	longest   time.Duration
+	lateRate  uint64 // of the new goroutines, to start late
 }
 
 var (
@@ -69,22 +70,28 @@ func newStrategy(key uint64, test string) strategy {
 		slowRate:  pick(0, 2, 4, 4, 4, 8, 8, 8),
 		stallRate: pick(1, 1, 2, 8),
 		longest:   maxStall / time.Duration(pick(1, 1, 1, 8)),
+		lateRate:  pick(2, 0, 0, 2, 4, 4, 0, 0),
 	}
 	if chosenPoints != nil {
 		s.yieldRate, s.slowRate, s.stallRate, s.longest = 1, 1, 1, maxStall
 	}
 	if timedTests.MatchString(test) {
-		s.slowRate = 0
+		s.slowRate, s.lateRate = 0, 0
 	}
 	return s
 }
 
-// requireYields gives yields to a seed that has none. Without them, the handlers of a single server run one
-// after another, and the synchronization within encoding/gob hides their races from the race detector.
+// interleaveHandlers makes the handlers of a single server meet. It gives yields to a seed that has none, and
+// turns off late starts, which would move each handler to an instant of its own. Handlers would otherwise run one
+// after another, and the synchronization within encoding/gob would hide their races from the race detector.
 //
 //go:norace
-func requireYields() {
-	if seeded && plan.yieldRate == 0 { // only the goroutine that has the turn uses the plan
+func interleaveHandlers() {
+	if !seeded {
+		return
+	}
+	plan.lateRate = 0 // only the goroutine that has the turn uses the plan
+	if plan.yieldRate == 0 {
 		plan.yieldRate = 4
 	}
 }
@@ -105,8 +112,8 @@ func upTo(d time.Duration) time.Duration { return 1 + time.Duration(patch.draw()
 // Point varies the goroutine schedule: it may delay the calling goroutine, or let others run first.
 // The choice depends on the random seed in the environment variable [protocol.SeedEnv]; if there is
 // no seed, Point does neither. The labrun tool inserts calls into the student's code around locks,
-// channel operations and go statements. The argument is an ID of the call site that does not depend
-// on line numbers.
+// channel operations and go statements, and into RPC handlers that may take no lock. The argument
+// is an ID of the call site that does not depend on line numbers.
 func Point(place uint32) {
 	defer process.Check()
 	if !seeded {
@@ -118,6 +125,7 @@ func Point(place uint32) {
 	}
 	process.Identify(patch.turn())
 	pass(1, 0)
+	isNew := isFirstPoint(patch.turn())
 	if chosenPoints != nil && !slices.Contains(chosenPoints, place) {
 		return
 	}
@@ -127,6 +135,9 @@ func Point(place uint32) {
 			recordDelay(d)
 		} else if oneIn(plan.slowRate, mix(seedKey^uint64(place))) {
 			d = delay(now)
+		}
+		if d == 0 && isNew {
+			d = lateStart()
 		}
 		if d > 0 {
 			lines.Delayed(place)

@@ -48,6 +48,27 @@ func (p *parsed) addPoints(name string, fn *ast.FuncDecl) {
 		}
 		return true
 	})
+	// Without a point, a handler runs in one piece with its decoding and encoding, whose locks hide its races.
+	if isHandler(fn) && !slices.ContainsFunc(fn.Body.List, switchesBefore) {
+		point(fn.Body.Lbrace+1, "%s; ")
+	}
+}
+
+// isHandler reports whether labrpc could call a function: an exported method with arguments, a pointer to the
+// reply and no result.
+func isHandler(fn *ast.FuncDecl) bool {
+	isExportedMethod := fn.Recv != nil && fn.Body != nil && fn.Name.IsExported()
+	params := fn.Type.Params
+	if !isExportedMethod || params.NumFields() != 2 || fn.Type.Results.NumFields() != 0 {
+		return false
+	}
+	_, isPointer := params.List[len(params.List)-1].Type.(*ast.StarExpr)
+	return isPointer
+}
+
+func switchesBefore(statement ast.Stmt) bool {
+	before, _ := switchesAround(statement)
+	return before
 }
 
 // switchesAround reports whether other goroutines should get a chance before or after a statement.
