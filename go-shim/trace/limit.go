@@ -10,7 +10,7 @@ import (
 
 // maxRecords is how many events, prints and lines a trace may have in all its files, so that it fits into memory
 // together with its analysis. The same files may have maxFile bytes of records.
-const maxRecords = 5_000_000
+const maxRecords = 1 << 24
 
 // ErrTooLong is the error for a trace that is too long to be held in memory.
 var ErrTooLong = fmt.Errorf("the trace is too long: the limit is %d records and %d MiB", maxRecords, maxFile>>20)

@@ -130,8 +130,8 @@ func TestTraceBeyondTheLimitIsExplainedInParts(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.RecordAll(fixture.TwoLeaders[:6])
-	batch := slices.Repeat([]trace.Event{{Kind: trace.Leave, Peer: trace.None}}, 1000)
-	for range 5001 {
+	batch := slices.Repeat([]trace.Event{{Kind: trace.Leave, Peer: trace.None}}, 1<<10)
+	for range 1 << 14 {
 		r.RecordAll(batch)
 	}
 	if err := r.Close(); err != nil {
