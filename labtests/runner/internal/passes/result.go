@@ -103,7 +103,8 @@ const passedMark = "... Passed"
 // isLabLine reports whether a line is the title of a lab's test, or says that it has passed.
 func isLabLine(line string) bool {
 	isTitle := strings.HasPrefix(line, "Test") && strings.Contains(line, "...")
-	return isTitle || strings.Contains(line, passedMark)
+	isTitleSince2025 := strings.HasSuffix(line, " network)...\n")
+	return isTitle || isTitleSince2025 || strings.Contains(line, passedMark)
 }
 
 // ofTheLab leaves of a long output the lines that the lab prints.
