@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/go-shim/internal/simnet"
+	"pontoon.dev/go-shim/internal/test/simnet"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 )

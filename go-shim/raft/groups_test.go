@@ -18,7 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/simnet"
+	"pontoon.dev/go-shim/internal/test/simnet"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
 	"pontoon.dev/go-shim/transport"

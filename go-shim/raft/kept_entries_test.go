@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/go-shim/internal/simdisk"
+	"pontoon.dev/go-shim/internal/test/simdisk"
 	"pontoon.dev/go-shim/internal/volume"
 	"pontoon.dev/go-shim/raft"
 )

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/simnet"
+	"pontoon.dev/go-shim/internal/test/simnet"
 	"pontoon.dev/go-shim/raft"
 )
 

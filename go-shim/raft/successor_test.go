@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"pontoon.dev/go-shim/internal/forward"
-	"pontoon.dev/go-shim/internal/truthtable"
+	"pontoon.dev/go-shim/internal/test/truthtable"
 )
 
 // tableVoters are the reports that the tables name. A voter with a minus has not applied the index, which is 9.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/dialer"
-	"pontoon.dev/go-shim/internal/simnet"
+	"pontoon.dev/go-shim/internal/test/simnet"
 )
 
 // answer is what DNS says about every name, after a time.

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/simnet"
+	"pontoon.dev/go-shim/internal/test/simnet"
 )
 
 func TestCertificateMustNameTheDialedHost(t *testing.T) {

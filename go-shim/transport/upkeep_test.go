@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/simnet"
-	"pontoon.dev/go-shim/internal/truthtable"
+	"pontoon.dev/go-shim/internal/test/simnet"
+	"pontoon.dev/go-shim/internal/test/truthtable"
 )
 
 func TestUpkeepTable(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"pontoon.dev/go-shim/internal/simdisk"
+	"pontoon.dev/go-shim/internal/test/simdisk"
 	"pontoon.dev/go-shim/internal/volume"
 )
 

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"pontoon.dev/go-shim/internal/simdisk"
+	"pontoon.dev/go-shim/internal/test/simdisk"
 )
 
 func TestFileInNewDirectoriesSurvivesAPowerCut(t *testing.T) {

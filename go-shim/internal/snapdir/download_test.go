@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"pontoon.dev/go-shim/internal/simdisk"
+	"pontoon.dev/go-shim/internal/test/simdisk"
 	"pontoon.dev/go-shim/internal/volume"
 )
 

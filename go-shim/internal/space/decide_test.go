@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"pontoon.dev/go-shim/internal/truthtable"
+	"pontoon.dev/go-shim/internal/test/truthtable"
 )
 
 // All sizes in these tests are in MiB.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"pontoon.dev/go-shim/kv"
+	"pontoon.dev/go-shim/lab/kv"
 )
 
 type add struct{ N int }

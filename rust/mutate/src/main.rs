@@ -1,4 +1,4 @@
-//! Reads Rust source from standard input, and prints the places that `go-shim/internal/mutate` can change.
+//! Reads Rust source from standard input, and prints the places that `go-shim/internal/test/mutate` can change.
 //!
 //! Each line has the kind of mutation, the byte range of the code, and the byte range of its operator
 //! if it is a comparison. Tests, constants and the arguments of macros are left out.
