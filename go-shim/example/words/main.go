@@ -1,4 +1,4 @@
-// Example is a durable, replicated map over HTTP, on package raft by itself; counter uses package cluster.
+// Command words is a durable, replicated map over HTTP, on package raft by itself; counter uses package cluster.
 // It calls raft.Bootstrap at every start, which can start a second cluster after storage is lost.
 // Start it three times, with -id 1, 2 and 3. Then, for instance:
 //

@@ -1,6 +1,7 @@
-// Package kv is a replicated key/value service: a state machine for package rsm, a server and a
+// Package kv is the key/value service of the labs: a state machine for package rsm, a server and a
 // client. It needs only one function from the network, which sends bytes to a numbered server and
-// returns the reply.
+// returns the reply. That function must never repeat a request, so a service uses package rsm instead.
+// The API can change in any release.
 //
 //	store, node, err := rsm.Start(rsm.Config{Machine: kv.NewStore(), ...})
 //	server := kv.NewServer(store, 0) // pass clients' requests to its Handle

@@ -15,7 +15,7 @@ import (
 var shouldRun = flag.Bool("mutants", false, "build package raft with the mutants, and run each against its test")
 
 // root is the module's directory.
-const root = "../.."
+const root = "../../.."
 
 type mutant struct{ name, test, file, old, new string }
 

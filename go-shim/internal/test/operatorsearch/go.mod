@@ -10,4 +10,4 @@ require (
 
 require golang.org/x/text v0.22.0 // indirect
 
-replace pontoon.dev/go-shim => ../
+replace pontoon.dev/go-shim => ../../../
