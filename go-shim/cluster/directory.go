@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"pontoon.dev/go-shim/internal/datadir"
-	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/internal/nodetypes"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
 )
@@ -40,7 +40,7 @@ func Restore(dir, address string, backup io.Reader) (raft.BackupInfo, error) {
 }
 
 // inspect describes the directory, and rejects one that belongs to another address or role. It changes no file.
-func (c *Config) inspect() (hook.StorageInfo, error) {
+func (c *Config) inspect() (nodetypes.StorageInfo, error) {
 	info, err := datadir.Dir(c.Dir).Inspect()
 	switch {
 	case err != nil:
@@ -81,7 +81,7 @@ func adviseOnAddress(stored string, isOnlyVoter bool) string {
 }
 
 // claim makes the directory that inspect has described belong to this server.
-func (c *Config) claim(dir *datadir.Pinned, disk *storage.Disk, info hook.StorageInfo, fsm raft.FSM) (err error) {
+func (c *Config) claim(dir *datadir.Pinned, disk *storage.Disk, info nodetypes.StorageInfo, fsm raft.FSM) (err error) {
 	log := disk.Group(datadir.Group)
 	switch {
 	case info.IsEmpty: // the log may hold the ID of an earlier start

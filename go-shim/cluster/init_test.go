@@ -74,7 +74,7 @@ func TestInitOnAStalledDiskReturnsAndBlocksOtherInits(t *testing.T) {
 	run(t, "ab", func(s *site) {
 		s.start("b")
 		wrap := hook.WrapStorage
-		hook.WrapStorage = func(_ string, storage any) any { return slowStorage{storage.(raft.Storage)} }
+		hook.WrapStorage = func(_ string, storage raft.Storage) raft.Storage { return slowStorage{storage} }
 		s.start("a")
 		hook.WrapStorage = wrap
 		s.is(s.servers["a"].Init(s.ctx()), context.DeadlineExceeded, "")

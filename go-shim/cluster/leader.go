@@ -9,18 +9,16 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/dialer"
-	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/raft"
 )
-
-func init() { hook.MemberAddress = spelling }
 
 // loopback matches an address that leads to another server on each machine.
 var loopback = regexp.MustCompile(`^(localhost|127\.[\d.]+|\[::1\]):`)
 
-// spelling returns the stored address of the member that replies at address, or else address itself.
-func spelling(ctx context.Context, server any, address string) string {
-	if s := server.(*Server); s != nil && len(s.membersAt(address)) == 0 && checkAddress(address) == nil {
+// MemberAddress returns the stored address of the member that replies at address, which may be another spelling of
+// it. It returns address itself if no member replies there, or if s is nil.
+func (s *Server) MemberAddress(ctx context.Context, address string) string {
+	if s != nil && len(s.membersAt(address)) == 0 && checkAddress(address) == nil {
 		if m, ok := s.replier(ctx, address); ok && (!loopback.MatchString(address) || loopback.MatchString(m.Address)) {
 			return raftAddress(m.Address)
 		}

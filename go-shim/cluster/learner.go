@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/internal/nodetypes"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -21,7 +21,7 @@ var (
 const demotionAdvice = "demote it with DemoteServer or RAFT DEMOTE"
 
 // checkLearner rejects Config.Learner for a directory whose server would vote.
-func (c *Config) checkLearner(info hook.StorageInfo) error {
+func (c *Config) checkLearner(info nodetypes.StorageInfo) error {
 	switch {
 	case !c.Learner || !info.IsVoter:
 		return nil

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/internal/nodetypes"
 	"pontoon.dev/go-shim/internal/transporterr"
 	"pontoon.dev/go-shim/raft"
 )
@@ -158,7 +158,7 @@ func (s *Server) round() error {
 	}
 	self := raft.Member{ID: own.ID, Address: s.config.memberAddress(), Learner: s.config.Learner}
 	err := s.callLeader(s.ctx, leader.Leader, joinRequest(self, leader.Cluster))
-	if errors.Is(err, hook.ErrRemovedID) {
+	if errors.Is(err, nodetypes.ErrRemovedID) {
 		return fmt.Errorf("%w: stop it. To add %s again, move the files in %s aside and start it empty", ErrRemoved, s.config.Address, s.config.Dir)
 	} else if err != nil {
 		return fmt.Errorf("joining through the leader: %v", err)

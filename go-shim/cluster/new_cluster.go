@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/internal/storageinfo"
+	"pontoon.dev/go-shim/internal/transporterr"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -65,7 +65,7 @@ func (s *Server) TakeSnapshot(ctx context.Context) (uint64, error) {
 // an old leader finds its member silent, and sends an invitation.
 func (s *Server) awaitNewCluster(log *findingLog) {
 	defer close(s.hold.ended)
-	resume := hook.PauseTimer(s.Node) // the node would report its held vote as a stalled disk
+	raft.Internals(s.Node).PauseTimer() // the node would report its held vote as a stalled disk
 	for {
 		hasListened := !s.mayBeKnown() || time.Now().After(s.invitationDeadline())
 		finding := s.checkNewCluster()
@@ -77,7 +77,7 @@ func (s *Server) awaitNewCluster(log *findingLog) {
 			s.hold.isAllowed = true
 			s.nodeConfig.Logger.Info("cluster: every peer is empty, so this directory starts a new cluster", "address", s.config.Address)
 			s.network.Serve(s.Node)
-			resume()
+			raft.Internals(s.Node).ResumeTimer()
 			return
 		}
 		if s.pause(s.ctx, s.timeouts.round, nil) != nil {
@@ -116,7 +116,7 @@ const checkLaterWrites = "check that its directory has no later writes that you 
 // obstacleOf returns why a peer keeps a restored or recovered server waiting, with the remedy. It returns "" for an empty peer.
 func obstacleOf(peer status) string {
 	switch {
-	case errors.Is(peer.err, hook.ErrOtherProtocol):
+	case errors.Is(peer.err, transporterr.ErrOtherProtocol):
 		return peer.String() + ": correct the peers"
 	case peer.err != nil:
 		return peer.String() + ": " + checkLaterWrites + ", move any files of it aside, and start it empty. If it is gone for good, " +

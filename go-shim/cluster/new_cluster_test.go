@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/cluster"
-	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -275,16 +274,19 @@ func TestBackupEndsWhenItsServerLosesItsLog(t *testing.T) {
 
 // A timer can fire before Open has paused it, so the hold must not depend on the pause.
 func TestHeldServerWhoseTimerRunsStoresNoVote(t *testing.T) {
-	pause := hook.PauseTimer
-	defer func() { hook.PauseTimer = pause }()
-	hook.PauseTimer = func(any) func() { return func() {} }
 	run(t, "abc", func(s *site) {
+		startUnpaused := func() {
+			s.start("a")
+			synctest.Wait() // the server has paused its timer
+			raft.Internals(s.servers["a"].Node).ResumeTimer()
+			time.Sleep(20 * time.Second)
+		}
 		s.create("abc")
 		s.restoreOn("a")
-		s.startSlowly("a")
+		startUnpaused()
 		s.expectHeld("a", "b:7001 does not reply")
 		s.cutPower("a")
-		s.startSlowly("a")
+		startUnpaused()
 		s.expectHeld("a", "b:7001 does not reply")
 		s.start("bc")
 		s.settle("abc")

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/internal/nodetypes"
 	"pontoon.dev/go-shim/internal/resolve"
 	"pontoon.dev/go-shim/transport"
 )
@@ -19,7 +19,7 @@ const (
 )
 
 // checkAddress decides whether the server may start, and whether it may send before it is reached at its address.
-func (s *Server) checkAddress(info hook.StorageInfo, options transport.Options) error {
+func (s *Server) checkAddress(info nodetypes.StorageInfo, options transport.Options) error {
 	if options.Address != s.config.Address {
 		awaitsPeers := info.IsNewCluster && len(s.others(s.config.Peers)) > 0 // they may start later, and reach it then
 		return s.checkOwnAddress(info.IsOnlyVoter && !awaitsPeers)
@@ -36,7 +36,7 @@ func (s *Server) checkAddress(info hook.StorageInfo, options transport.Options) 
 
 // checkSuppliedListener looks for the original of an only voter that may be a copy. A server that is not reached
 // still starts, because it may be behind NAT, or its program may serve the port only after Open.
-func (s *Server) checkSuppliedListener(info hook.StorageInfo) error {
+func (s *Server) checkSuppliedListener(info nodetypes.StorageInfo) error {
 	s.tcp.Group(controlGroup).Serve(handler{s: s, isStarting: true})
 	ctx, cancel := context.WithTimeout(s.ctx, ownAddressTimeout)
 	defer cancel()

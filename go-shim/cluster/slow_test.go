@@ -52,8 +52,8 @@ func TestServerWithASlowDiskJoins(t *testing.T) {
 		s.must(s.servers["a"].Remove(s.ctx(), address("c")))
 		s.wipe("c")
 		wrap := hook.WrapStorage
-		hook.WrapStorage = func(_ string, storage any) any {
-			return delayedStorage{storage.(raft.Storage), func() { time.Sleep(15 * time.Second) }}
+		hook.WrapStorage = func(_ string, storage raft.Storage) raft.Storage {
+			return delayedStorage{storage, func() { time.Sleep(15 * time.Second) }}
 		}
 		s.start("c")
 		hook.WrapStorage = wrap

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
-	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/internal/nodetypes"
 )
 
 // ErrAddress is returned by a membership change, such as AddServer, that gives a server a new
@@ -37,7 +37,7 @@ func (r *replica) addressRisk(m Member) (addressRisk, error) {
 		return addressRisk{}, r.fail(err)
 	}
 	if slices.Contains(members.Removed, m.ID) {
-		return addressRisk{}, fmt.Errorf("%w: server %d %w", ErrMembers, m.ID, hook.ErrRemovedID)
+		return addressRisk{}, fmt.Errorf("%w: server %d %w", ErrMembers, m.ID, nodetypes.ErrRemovedID)
 	}
 	isSelf := m.ID == r.state.ID
 	risk := addressRisk{isInUse: isSelf, isVoter: slices.Contains(members.Voters, m.ID), isAlone: isSelf && len(peers) == 0}

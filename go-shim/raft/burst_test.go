@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/internal/nodetypes"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 )
@@ -31,7 +31,7 @@ var waysIn = map[string]func(c *burst, i int) error{
 		return cmp.Or(errs...)
 	},
 	"headed": func(c *burst, i int) error {
-		_, err := hook.ProposeHeaded(c.Context(), c.leader, hook.HeadedCommand{
+		_, err := raft.Internals(c.leader).ProposeHeaded(c.Context(), nodetypes.HeadedCommand{
 			Term: c.leader.State().Term, BodyBytes: 128 * kib, Head: func() ([]byte, error) { return nil, nil },
 			AppendBody: func(to []byte) []byte { return append(to, numbered(i, 128*kib)...) },
 		})

@@ -3,7 +3,7 @@ package raft
 import (
 	"slices"
 
-	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/internal/nodetypes"
 	"pontoon.dev/go-shim/internal/pending"
 )
 
@@ -36,7 +36,7 @@ func (q *proposalQueue) add(command []byte, call *pending.Call) {
 }
 
 // addHeaded assembles a command in the queue's buffer, unless it is too large.
-func (q *proposalQueue) addHeaded(head []byte, command hook.HeadedCommand, call *pending.Call) error {
+func (q *proposalQueue) addHeaded(head []byte, command nodetypes.HeadedCommand, call *pending.Call) error {
 	start := len(q.buffer)
 	buffer := slices.Grow(q.buffer, len(head)+command.BodyBytes)
 	buffer = command.AppendBody(append(buffer, head...))

@@ -7,7 +7,6 @@ import (
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/forward"
-	"pontoon.dev/go-shim/internal/inorder"
 )
 
 // requestsMax bounds the requests that wait for storage. A server with a hung disk rejects
@@ -65,17 +64,6 @@ func (rs *requests) complete(id uint64, reply []byte, err error) {
 // Handle does not retain the request, and the caller owns the reply.
 func (n *Node) Handle(request []byte) (reply []byte, err error) {
 	return n.handleInOrder(request, func() {})
-}
-
-func init() {
-	inorder.Handle = func(peer any, request []byte, admitted func()) ([]byte, bool, error) {
-		n, isNode := peer.(*Node)
-		if !isNode {
-			return nil, false, nil
-		}
-		reply, err := n.handleInOrder(request, admitted)
-		return reply, true, err
-	}
 }
 
 // handleInOrder calls admitted before it waits for anything but the lock.

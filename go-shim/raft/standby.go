@@ -1,36 +1,6 @@
 package raft
 
-import (
-	"slices"
-
-	"pontoon.dev/go-shim/internal/goexit"
-	"pontoon.dev/go-shim/internal/standby"
-)
-
-func init() {
-	standby.Of = func(peer any) func(id uint64) bool {
-		if n := nodeIn(peer); n != nil {
-			return n.needsConnectionTo
-		}
-		return nil
-	}
-	goexit.StopNode = func(peer any) {
-		if n := nodeIn(peer); n != nil {
-			n.stop(errGoexit)
-		}
-	}
-}
-
-// nodeIn returns the node that a transport's peer is or embeds, or nil.
-func nodeIn(peer any) *Node {
-	defer func() { _ = recover() }() // an embedded pointer on the way to the node may still be nil
-	if wrapper, ok := peer.(interface{ embeddedNode() *Node }); ok {
-		return wrapper.embeddedNode()
-	}
-	return nil
-}
-
-func (n *Node) embeddedNode() *Node { return n }
+import "slices"
 
 // needsConnectionTo reports whether this server or the other could become the leader. A stopped node does
 // not know, because a wrapper may have replaced it.

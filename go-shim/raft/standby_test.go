@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/standby"
 	"pontoon.dev/go-shim/internal/test/simnet"
 	"pontoon.dev/go-shim/raft"
 )
@@ -51,7 +50,7 @@ func TestWrapperMayBeServedBeforeItHasANode(t *testing.T) {
 	type store struct{ *raft.Node }
 	type service struct{ *store }
 	for _, wrapper := range []any{&store{}, &service{}} {
-		if standby.Of(wrapper) != nil {
+		if raft.Internals(wrapper) != nil {
 			t.Errorf("%T has no node, but decides which connections are kept", wrapper)
 		}
 	}

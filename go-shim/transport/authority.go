@@ -27,6 +27,7 @@ import (
 type Authority struct {
 	certificate *x509.Certificate
 	key         crypto.PrivateKey
+	prepare     func(staged, path string) error // see OpenAuthorityFunc; may be nil
 }
 
 // OpenAuthority reads a cluster's certificate authority from the files authority.crt and
@@ -35,7 +36,14 @@ type Authority struct {
 //
 // The files are durable when it returns. After a crash, the next call finishes or repeats the creation.
 func OpenAuthority(folder, cluster string) (*Authority, error) {
-	files := pairIn(folder, "authority")
+	return OpenAuthorityFunc(folder, cluster, nil)
+}
+
+// OpenAuthorityFunc is like OpenAuthority, but it and the authority call prepare, unless that is nil, before they
+// rename a staged file to path. pontoon-kv sets the file's owner there, so that a crash cannot leave a certificate
+// that the server cannot read. After an error from prepare, the file is not written.
+func OpenAuthorityFunc(folder, cluster string, prepare func(staged, path string) error) (*Authority, error) {
+	files := pairIn(folder, "authority", prepare)
 	defer files.home.Close()
 	if err := files.ensureAuthority(cluster); err != nil {
 		return nil, fmt.Errorf("transport: %w", err)
@@ -49,7 +57,7 @@ func OpenAuthority(folder, cluster string) (*Authority, error) {
 		return nil, fmt.Errorf("transport: %w", err)
 	}
 	parsed, err := x509.ParseCertificate(pair.Certificate[0])
-	return &Authority{parsed, pair.PrivateKey}, err
+	return &Authority{parsed, pair.PrivateKey, prepare}, err
 }
 
 // NewAuthority creates an authority for one cluster. Its certificate is valid for ten years.
@@ -65,7 +73,7 @@ func NewAuthority(cluster string) (*Authority, error) {
 		return nil, err
 	}
 	parsed, err := x509.ParseCertificate(der)
-	return &Authority{parsed, key}, err
+	return &Authority{certificate: parsed, key: key}, err
 }
 
 func certificate(name string, years int) *x509.Certificate {
@@ -111,9 +119,9 @@ func (a *Authority) WriteHost(folder, host string) error {
 	if err := atomicfile.MkdirAll(filepath.Clean(folder), os.Mkdir); err != nil {
 		return err
 	}
-	own := pairIn(folder, "server")
+	own := pairIn(folder, "server", a.prepare)
 	defer own.home.Close()
-	trusted := pairIn(folder, "authority")
+	trusted := pairIn(folder, "authority", a.prepare)
 	defer trusted.home.Close()
 	switch {
 	case a.isIn(trusted.certificate):

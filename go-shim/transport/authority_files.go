@@ -11,7 +11,6 @@ import (
 	"syscall"
 
 	"pontoon.dev/go-shim/internal/atomicfile"
-	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/internal/pinned"
 	"pontoon.dev/go-shim/internal/textfile"
 )
@@ -19,12 +18,13 @@ import (
 // pairFiles has the paths of a certificate and of its private key, which are in one directory.
 type pairFiles struct {
 	certificate, key string
-	home             pinned.Dir // the caller of pairIn closes it
+	home             pinned.Dir                      // the caller of pairIn closes it
+	prepare          func(staged, path string) error // see OpenAuthorityFunc; may be nil
 }
 
-func pairIn(dir, name string) pairFiles {
+func pairIn(dir, name string, prepare func(staged, path string) error) pairFiles {
 	home, _ := pinned.Pin(dir) // if it is missing, it is pinned again after it was created
-	return pairFiles{filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key"), home}
+	return pairFiles{filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key"), home, prepare}
 }
 
 func (p pairFiles) dir() string { return filepath.Dir(p.key) }
@@ -132,10 +132,10 @@ func (p pairFiles) stage(certificate []byte, key crypto.PrivateKey) (staged pair
 		return staged, err
 	}
 	staged.home = p.home
-	if staged.certificate, err = stagePEM(p.home, p.certificate, "CERTIFICATE", certificate); err != nil {
+	if staged.certificate, err = p.stagePEM(p.certificate, "CERTIFICATE", certificate); err != nil {
 		return staged, err
 	}
-	if staged.key, err = stagePEM(p.home, p.key, "PRIVATE KEY", secret); err != nil {
+	if staged.key, err = p.stagePEM(p.key, "PRIVATE KEY", secret); err != nil {
 		p.home.Remove(staged.certificate)
 	}
 	return staged, err
@@ -143,7 +143,7 @@ func (p pairFiles) stage(certificate []byte, key crypto.PrivateKey) (staged pair
 
 // replaceCertificate writes a certificate without a key. The caller syncs the directory.
 func (p pairFiles) replaceCertificate(der []byte) error {
-	staged, err := stagePEM(p.home, p.certificate, "CERTIFICATE", der)
+	staged, err := p.stagePEM(p.certificate, "CERTIFICATE", der)
 	if err != nil {
 		return err
 	}
@@ -152,13 +152,13 @@ func (p pairFiles) replaceCertificate(der []byte) error {
 }
 
 // stagePEM writes the temporary file that will become path, so that a running server never reads half of it.
-func stagePEM(dir pinned.Dir, path, kind string, der []byte) (string, error) {
-	staged, err := atomicfile.Stage(dir, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
-	if err != nil {
-		return "", err
+func (p pairFiles) stagePEM(path, kind string, der []byte) (string, error) {
+	staged, err := atomicfile.Stage(p.home, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
+	if err != nil || p.prepare == nil {
+		return staged, err
 	}
-	if err := hook.PrepareCertificateFile(staged, path); err != nil {
-		dir.Remove(staged)
+	if err := p.prepare(staged, path); err != nil {
+		p.home.Remove(staged)
 		return "", err
 	}
 	return staged, nil

@@ -79,7 +79,7 @@ func TestCertificatesCanBeWrittenAgainAfterAFailedSync(t *testing.T) {
 }
 
 func TestPlaceholdersOfAnInterruptedRunAreReplaced(t *testing.T) {
-	files := pairIn(t.TempDir(), "authority")
+	files := pairIn(t.TempDir(), "authority", nil)
 	must(OpenAuthority(files.dir(), "test"))
 	key, certificate := string(must(os.ReadFile(files.key))), string(must(os.ReadFile(files.certificate)))
 	checkRerun(t, simdisk.Image{"etc/tls/authority.key": "", "etc/tls/.new-1": key})

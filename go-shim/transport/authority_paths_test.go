@@ -7,17 +7,13 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-
-	"pontoon.dev/go-shim/internal/hook"
 )
 
 func TestCertificatesAreNotWrittenToADirectoryThatIsMountedMeanwhile(t *testing.T) {
-	prepare := hook.PrepareCertificateFile
-	defer func() { hook.PrepareCertificateFile = prepare }()
 	authority := must(NewAuthority("test"))
 	for nth := 1; nth <= 3; nth++ { // WriteHost stages three files
 		dir, staged := filepath.Join(t.TempDir(), "tls"), 0
-		hook.PrepareCertificateFile = func(string, string) error {
+		authority.prepare = func(string, string) error {
 			if staged++; staged != nth {
 				return nil
 			}

@@ -29,15 +29,6 @@ const (
 // transport, and then takes a connection that is meant for the next one on that listener.
 var listening sync.Map
 
-func init() {
-	transporterr.ListenerError = func(transport any) error {
-		if group, ok := transport.(interface{ listenerError() error }); ok {
-			return group.listenerError()
-		}
-		return nil
-	}
-}
-
 // Address returns the address on which the transport listens. It is empty if Options.Listener has none.
 func (t *TCP) Address() (address string) {
 	defer func() { _ = recover() }() // a listener's Addr may be nil, or come from an embedded nil
@@ -148,8 +139,9 @@ type listenerFailure struct {
 	at    time.Time
 }
 
-// listenerError is a fault of raft.Node.Health. A type that embeds a Group inherits it.
-func (g *Group) listenerError() error {
+// ListenerError returns an error while the listener has ended, so that no server can connect to this one.
+// It does not block. raft.Node.Health includes that error, also if the node's transport only embeds the Group.
+func (g *Group) ListenerError() error {
 	failure := g.tcp.listenerFailure.Load()
 	if failure == nil || time.Since(failure.at) >= listenerEndedAfter {
 		return nil

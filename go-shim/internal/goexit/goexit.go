@@ -3,10 +3,6 @@ package goexit
 
 import "runtime"
 
-// StopNode is set by package raft. If peer is or embeds a *raft.Node, it stops that node with an error that names
-// runtime.Goexit. It does not block.
-var StopNode = func(peer any) {}
-
 // Run calls task. If that calls runtime.Goexit, Run calls onExit before the goroutine ends. It does not do so during
 // a panic, whose goroutine may hold a lock, and which must end the process with its own message.
 func Run(task, onExit func()) {

@@ -1,8 +1,11 @@
-// Package transporterr has the errors that package transport returns and package raft recognises.
-// Neither package imports the other.
+// Package transporterr has the errors that package transport returns and Pontoon's other packages recognize.
+// Package transport imports package raft, so raft cannot get them from there.
 package transporterr
 
 import "errors"
 
 // ErrNoAddress is the cause of a failed request to a server whose address the transport was not given.
 var ErrNoAddress = errors.New("it has no address")
+
+// ErrOtherProtocol is part of a transport's error for a port at which another kind of server replies.
+var ErrOtherProtocol = errors.New("it speaks another protocol")

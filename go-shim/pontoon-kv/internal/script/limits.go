@@ -9,6 +9,7 @@ package script
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	lua "github.com/yuin/gopher-lua"
@@ -53,10 +54,11 @@ const (
 	arrayMax = 1 << 14
 )
 
-func init() {
+// configureLua sets the limits that gopher-lua has only as global variables. It must precede any use of that package.
+var configureLua = sync.OnceFunc(func() {
 	lua.MaxArrayIndex = arrayMax
 	lua.CompatVarArg = false // the table arg would be allocated without a charge
-}
+})
 
 // LimitError says which limit a script has exceeded. The script cannot catch it.
 type LimitError string

@@ -59,6 +59,7 @@ type Request struct {
 
 // NewMachine returns a machine with the libraries of Redis.
 func NewMachine() *Machine {
+	configureLua()
 	m := &Machine{root: lua.NewState(lua.Options{SkipOpenLibs: true, CallStackSize: 1, RegistrySize: 128}), readOnly: map[*lua.LTable]bool{}}
 	m.root.G.MainThread = m.root
 	m.null = m.root.NewUserData()

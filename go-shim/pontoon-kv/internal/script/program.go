@@ -85,6 +85,7 @@ func compile(source []byte, name string) (code *lua.FunctionProto, err error) {
 			err = fmt.Errorf("%s: the Lua compiler has failed: %v", name, caught)
 		}
 	}()
+	configureLua()
 	chunk, err := parse.Parse(bytes.NewReader(source), name)
 	if syntax := new(parse.Error); errors.As(err, &syntax) {
 		if syntax.Pos.Line == parse.EOF {

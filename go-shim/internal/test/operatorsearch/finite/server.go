@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/internal/nodetypes"
 	"pontoon.dev/go-shim/internal/test/operatorsearch/internal/search"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/transport"
@@ -134,7 +134,7 @@ func (s *server) submit(ctx context.Context, command []byte, id uint64) (index u
 		results, errs := s.node.ProposeAll(ctx, [][]byte{command})
 		return results[0].Index, errors.Join(errs...)
 	case id%4 == 2 && state.Role == raft.Leader:
-		_, err := hook.ProposeHeaded(ctx, s.node, hook.HeadedCommand{
+		_, err := raft.Internals(s.node).ProposeHeaded(ctx, nodetypes.HeadedCommand{
 			Term: state.Term, BodyBytes: len(command) - 1,
 			Head:       func() ([]byte, error) { return command[:1], nil },
 			AppendBody: func(to []byte) []byte { return append(to, command[1:]...) },

@@ -84,9 +84,9 @@ func (w *world) hasVoters(hosts ...uint64) bool {
 func (w *world) server(host uint64) *cluster.Server { return w.hosts.(*servers).started[host] }
 
 func init() {
-	hook.WrapStorage = func(dir string, log any) any {
+	hook.WrapStorage = func(dir string, log raft.Storage) raft.Storage {
 		fsm, _ := starting.Load(dir)
-		return newSlowLog(log.(raft.Storage), fsm.(raft.Saver))
+		return newSlowLog(log, fsm.(raft.Saver))
 	}
 	initialize := func(name string, call func(*cluster.Server, context.Context) error) operation {
 		o := single(name, newServers, follower, []uint64{leader, follower}, func(w *world) error {

@@ -155,10 +155,10 @@ func (w *peersWorld) recoverAt(dir *directory, h *host) error {
 var opening sync.Map
 
 func init() {
-	hook.WrapStorage = func(path string, log any) any {
+	hook.WrapStorage = func(path string, log raft.Storage) raft.Storage {
 		value, _ := opening.Load(path)
 		s := value.(*server)
-		s.dir.attach(log.(raft.Storage))
+		s.dir.attach(log)
 		return s.storage
 	}
 }

@@ -1,0 +1,96 @@
+package raft
+
+import (
+	"context"
+	"time"
+
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/nodetypes"
+)
+
+// Internals is for Pontoon's own packages, and can change in any release.
+// It returns nil unless peer is or embeds a *Node.
+func Internals(peer any) *internals { return (*internals)(nodeIn(peer)) }
+
+// nodeIn returns the node that a transport's peer is or embeds, or nil.
+func nodeIn(peer any) *Node {
+	defer func() { _ = recover() }() // an embedded pointer on the way to the node may still be nil
+	if wrapper, ok := peer.(interface{ embeddedNode() *Node }); ok {
+		return wrapper.embeddedNode()
+	}
+	return nil
+}
+
+func (n *Node) embeddedNode() *Node { return n }
+
+// internals is a Node with the methods that Pontoon's other packages need, and that are not public API.
+type internals Node
+
+func (i *internals) node() *Node { return (*Node)(i) }
+
+// Bootstrap makes a running node with an empty storage the only member of a new cluster, with one write.
+// config is the node's own. The error is an ErrNotEmpty if a leader has contacted the node.
+func (i *internals) Bootstrap(ctx context.Context, config Config, address string) error {
+	if err := i.node().bootstrap(ctx, config, address); err != nil {
+		return err
+	}
+	i.node().electFirstLeader(ctx)
+	return nil
+}
+
+// ProposeLazily is Propose for a command of this size, which is encoded only when it has had its turn.
+// It returns the FSM's result. The node may be locked during the one call of encode.
+func (i *internals) ProposeLazily(ctx context.Context, size int, encode func() []byte) (any, error) {
+	result, err := i.node().proposeAndWait(ctx, &proposal{size: size, encode: encode})
+	return result.Value, err
+}
+
+// ProposeHeaded is like Propose, but never forwards. It returns the FSM's result.
+func (i *internals) ProposeHeaded(ctx context.Context, command nodetypes.HeadedCommand) (any, error) {
+	value, err := i.node().proposeHeaded(ctx, command)
+	i.node().countRejections(err)
+	return value, err
+}
+
+// HandleInOrder is Handle, and also calls admitted, at least once, as soon as a later request cannot overtake
+// this one. A transport can thus keep the order of arrival, although each call waits for storage in a goroutine
+// of its own. Use it only for a peer that is exactly a *Node: a type that embeds one may have its own Handle.
+func (i *internals) HandleInOrder(request []byte, admitted func()) ([]byte, error) {
+	return i.node().handleInOrder(request, admitted)
+}
+
+// NeedsConnectionTo reports whether a change of leader could need an idle connection to server id. It takes no lock.
+func (i *internals) NeedsConnectionTo(id uint64) bool { return i.node().needsConnectionTo(id) }
+
+// StopAfterGoexit stops the node with an error that names runtime.Goexit. It does not block, and does nothing
+// if i is nil.
+func (i *internals) StopAfterGoexit() {
+	if i != nil {
+		i.node().stop(errGoexit)
+	}
+}
+
+// LastSavedPart returns when the node last saved a part of a long batch. The commands of that batch are
+// applied only after its final part.
+func (i *internals) LastSavedPart() time.Time {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.replica.writer.lastPart
+}
+
+// PauseTimer keeps the node from campaigning and from logging its faults, until ResumeTimer. A timer that has
+// already fired still takes effect.
+func (i *internals) PauseTimer() {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.replica.timer.stop()
+	i.replica.timer.armed = 0 // no deadline is earlier, so arm leaves the timer stopped
+}
+
+// ResumeTimer ends a pause. The clock has kept running, so the alarms that have come due fire now.
+func (i *internals) ResumeTimer() {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.replica.timer.armed = core.NoDeadline
+	i.replica.arm()
+}
