@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"pontoon.dev/labrun/internal/checkcmd"
 	"pontoon.dev/labrun/internal/cli"
+	"pontoon.dev/labrun/internal/cmd/checkcmd"
 	"pontoon.dev/labrun/internal/fixture"
 )
 

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"pontoon.dev/go-shim/lab/conformance"
-	"pontoon.dev/go-shim/lab/conformance/rig"
+	"pontoon.dev/inject/conformance"
+	"pontoon.dev/inject/conformance/rig"
 
+	"pontoon.dev/labrun/internal/cmd/mutants"
 	"pontoon.dev/labrun/internal/explain"
-	"pontoon.dev/labrun/internal/mutants"
 )
 
 var (

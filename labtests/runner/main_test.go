@@ -14,10 +14,10 @@ import (
 
 	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/cli"
+	"pontoon.dev/labrun/internal/cmd/testcmd"
 	"pontoon.dev/labrun/internal/fixture"
 	"pontoon.dev/labrun/internal/progress"
 	"pontoon.dev/labrun/internal/rustlib"
-	"pontoon.dev/labrun/internal/testcmd"
 )
 
 // With this in its environment the test program is labrun.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"pontoon.dev/labrun/internal/mutants"
+	"pontoon.dev/labrun/internal/cmd/mutants"
 )
 
 // paperTests is a program of paper tests: it passes without a bug, fails with the

@@ -59,7 +59,7 @@ func TestPluginInC(t *testing.T) {
 	w.compile("labtests/plugins/election.c")
 	w.expect(0, `libraft.so with the bundled tests(?s:.*)Passed(?s:.*)skipped until part B`, "test", "3A", "-impl", "libraft.so", "-virtual")
 
-	const faulty = "go-shim/lab/plugin/testdata/faulty.c"
+	const faulty = "labtests/inject/plugin/testdata/faulty.c"
 	w.compile(faulty, "-DVERSION=2")
 	w.expect(2, `^labrun: /.*/libraft.so has version 2 of .*\n$`, "test", "-impl", "libraft.so")
 	w.compile(faulty, "-g")

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"pontoon.dev/go-shim/lab/clock/protocol"
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/inject/clock/protocol"
 	"pontoon.dev/labrun/internal/explain"
 	"pontoon.dev/labrun/internal/explain/rules"
 	"pontoon.dev/labrun/internal/passes"

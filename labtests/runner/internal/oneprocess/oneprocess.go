@@ -16,7 +16,7 @@ import (
 )
 
 // Package is the package that the edits call.
-const Package = "pontoon.dev/go-shim/lab/clock/process"
+const Package = "pontoon.dev/inject/clock/process"
 
 // imported is its name in the edited files.
 const imported = "pontoonprocess"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"pontoon.dev/go-shim/lab/clock/protocol"
+	"pontoon.dev/inject/clock/protocol"
 	"pontoon.dev/labrun/internal/passes/failure"
 
 	"pontoon.dev/labrun/internal/virtual"

@@ -59,7 +59,7 @@ const raced = "==================\nWARNING: DATA RACE\n" +
 	"==================\n"
 
 const serverPanic = "panic: runtime error: index out of range [3] with length 3\n\ngoroutine 9 [running]:\n" +
-	"pontoon.dev/go-shim/trace/hook.Test.func1()\n\t/cache/go-shim/trace/hook/test.go:31 +0x1\n" +
+	"pontoon.dev/inject/hook.Test.func1()\n\t/cache/labtests/inject/hook/test.go:31 +0x1\n" +
 	"6.5840/raft1.(*Raft).applier(0x1)\n\t/src/raft1/raft.go:353 +0x1\n" +
 	"created by 6.5840/raft1.Make in goroutine 1\n\t/src/raft1/raft.go:400 +0x1\n"
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/go-shim/lab/clock/protocol"
+	"pontoon.dev/inject/clock/protocol"
 
 	"pontoon.dev/labrun/internal/virtual"
 )

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"pontoon.dev/go-shim/lab/clock/protocol"
+	"pontoon.dev/inject/clock/protocol"
 	"pontoon.dev/labrun/internal/gotool"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"pontoon.dev/go-shim/lab/clock/protocol"
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/inject/clock/protocol"
 )
 
 // rehearse runs the test without Delve, and reports whether that is a first attempt that labrun

@@ -8,12 +8,12 @@ import (
 	"go/token"
 	"strings"
 
-	"pontoon.dev/go-shim/lab/clock/protocol"
+	"pontoon.dev/inject/clock/protocol"
 )
 
 // The packages that the files from Entry and ProbeFile import.
 const (
-	ClockPackage = "pontoon.dev/go-shim/lab/clock"
+	ClockPackage = "pontoon.dev/inject/clock"
 	ProbePackage = ClockPackage + "/probe"
 )
 

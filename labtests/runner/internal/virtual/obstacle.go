@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"slices"
 
-	"pontoon.dev/go-shim/lab/clock/protocol"
+	"pontoon.dev/inject/clock/protocol"
 )
 
 var (

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"pontoon.dev/go-shim/lab/clock/protocol"
+	"pontoon.dev/inject/clock/protocol"
 )
 
 // Overrun is a time limit that a test exceeded while labrun held its goroutines back.

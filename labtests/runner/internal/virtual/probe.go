@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"pontoon.dev/go-shim/lab/clock/protocol"
+	"pontoon.dev/inject/clock/protocol"
 )
 
 // ProbeName is the file that ProbeFile is for.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/go-shim/lab/clock/protocol"
+	"pontoon.dev/inject/clock/protocol"
 )
 
 // stallsAtStart holds Go's only processor for 300 ms after the probe's init,

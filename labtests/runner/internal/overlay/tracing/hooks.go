@@ -11,7 +11,7 @@ import (
 
 // HookPackage records what the copies of the tree's files tell it. No cgo comes
 // with it.
-const HookPackage = "pontoon.dev/go-shim/trace/hook"
+const HookPackage = "pontoon.dev/inject/hook"
 
 // hooked is its name in the edited files. Added code uses no other package-level names
 // than those that start with "pontoon", and no predeclared ones, which a package may

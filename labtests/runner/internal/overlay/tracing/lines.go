@@ -17,7 +17,7 @@ import (
 
 // The package that records lines, and its name in the edited files.
 const (
-	linesPackage = "pontoon.dev/go-shim/trace/lines"
+	linesPackage = "pontoon.dev/inject/lines"
 	linesName    = "pontoonlines"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"pontoon.dev/go-shim/lab/clock/protocol"
+	"pontoon.dev/inject/clock/protocol"
 	"pontoon.dev/labrun/internal/explain/phrase"
 	"pontoon.dev/labrun/internal/virtual"
 )
@@ -39,7 +39,7 @@ type dump struct {
 const quit = "SIGQUIT: quit"
 
 // parked is the function in which the goroutines of a killed server stop.
-const parked = "pontoon.dev/go-shim/lab/clock/process.park("
+const parked = "pontoon.dev/inject/clock/process.park("
 
 // startsDump tells a line with which such a dump begins.
 func startsDump(line string) bool {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"pontoon.dev/go-shim/lab/clock/protocol"
+	"pontoon.dev/inject/clock/protocol"
 	"pontoon.dev/labrun/internal/virtual"
 )
 

@@ -85,7 +85,7 @@ func TestLoop(t *testing.T) {
 func TestFold(t *testing.T) {
 	const tick = "goroutine %d [sleep, 3 minutes]:\n6.5840/raft.(*Raft).ticker(0x1)\n\t/home/me/src/raft/raft.go:400 +0x2\n\n"
 	hang := "panic: the test has not ended after 10m0s of virtual time\n\ngoroutine 7 [running]:\n" +
-		"pontoon.dev/go-shim/lab/clock.(*session).runTest.func2()\n\t/home/me/pontoon/go-shim/lab/clock/run.go:40 +0x8b\n\n" +
+		"pontoon.dev/inject/clock.(*session).runTest.func2()\n\t/home/me/pontoon/labtests/inject/clock/run.go:40 +0x8b\n\n" +
 		fmt.Sprintf(tick, 8) + fmt.Sprintf(tick, 9) +
 		"goroutine 10 [select (no cases), synctest bubble 1]:\n6.5840/raft.(*config).one(0x1)\n\t/home/me/src/raft/config.go:590 +0x2\n"
 	for name, c := range map[string]struct {

@@ -1,0 +1,37 @@
+// Package compare is the command labrun compare: a short selection of the benchmark's rows.
+package compare
+
+import (
+	"context"
+	"time"
+
+	"pontoon.dev/labrun/internal/cmd/bench"
+	"pontoon.dev/labrun/internal/plugin"
+)
+
+var preset = bench.Preset{
+	Name: "compare",
+	Help: `usage: labrun compare [flags]
+
+Compares Pontoon with etcd-io/raft, hashicorp/raft, TiKV's raft and a textbook Raft behind
+the lab interface: one client with commands of 16 B and of 1 KiB, 64 commands in flight,
+and two of the lab's tests. labrun bench has all rows. A run that times out is not repeated,
+and is compared with as many commands of the others as it has finished.
+With -lab and without -impl, that checkout's Raft is added: labrun compare -lab ~/6.5840
+In a project of labrun new, the default compares its Raft with Pontoon and TiKV's.
+
+` + bench.Implementations,
+	Impls: []string{"pontoon", "etcd", "hashicorp", plugin.TiKV, "textbook"},
+	Only:  `^(seq/3x2000x(16|1024)$|outstanding64/|test/(BasicAgree|RPCBytes)$)`,
+	Limit: 10 * time.Second,
+	Short: true,
+}
+
+// Command runs labrun compare.
+func Command(ctx context.Context, args []string) error {
+	p := preset
+	if project := plugin.ProjectAround(); project != "" {
+		p.Impls = []string{project, "pontoon", plugin.TiKV}
+	}
+	return p.Run(ctx, args)
+}
