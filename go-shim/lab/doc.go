@@ -61,4 +61,6 @@
 //   - The node's applier decodes the committed command, and calls Options.Deliver (delivery.go).
 //
 // host.go offers the same parts to other implementations of Raft.
+//
+// The API is for labrun and the labs, and can change in any release.
 package lab

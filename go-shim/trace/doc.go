@@ -22,4 +22,6 @@
 // # Goroutines
 //
 // The package starts none. A Recorder holds a mutex while it encodes an event.
+//
+// The API is for labrun and the labs, and can change in any release.
 package trace

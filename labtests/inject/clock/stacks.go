@@ -89,6 +89,6 @@ func goroutinesOutside() bool {
 	return slices.ContainsFunc(allGoroutines(), func(g goroutine) bool {
 		_, creator, found := strings.Cut(g.stack, "\ncreated by ")
 		known := func(prefix string) bool { return strings.HasPrefix(creator, prefix) }
-		return found && !slices.ContainsFunc([]string{"testing.", "runtime.", "os/signal.", "pontoon.dev/go-shim/"}, known)
+		return found && !slices.ContainsFunc([]string{"testing.", "runtime.", "os/signal.", "pontoon.dev/go-shim/", "pontoon.dev/inject/"}, known)
 	})
 }

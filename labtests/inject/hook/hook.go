@@ -14,6 +14,8 @@
 //
 // All functions may be called from any goroutine. A request that is sent over a disconnected link
 // starts a timer, which records the request as lost if it has not arrived by then.
+//
+// The API is for labrun and the labs, and can change in any release.
 package hook
 
 import (

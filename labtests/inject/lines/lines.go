@@ -20,6 +20,8 @@
 //
 // The package starts no goroutines. A deterministic test runs one goroutine at a time, so the
 // recording uses no lock. It must therefore not be turned on together with the race detector.
+//
+// The API is for labrun and the labs, and can change in any release.
 package lines
 
 import (

@@ -8,6 +8,8 @@
 // The library encodes its own RPC messages, and this package adds a prefix to each. A request is
 // prefixed with the sender's ID as a varint. A reply is prefixed with one byte, so that an empty
 // reply can be distinguished from no reply.
+//
+// The API is for labrun and the labs, and can change in any release.
 package plugin
 
 import (

@@ -51,7 +51,7 @@ func TestMain(m *testing.M) {
 func compile(t testing.TB, flags ...string) string {
 	t.Helper()
 	library := filepath.Join(t.TempDir(), "libfaulty.so")
-	args := append([]string{"-shared", "-fPIC", "-pthread", "-I../../internal/pluginabi", "-o", library, "testdata/faulty.c"}, flags...)
+	args := append([]string{"-shared", "-fPIC", "-pthread", "-I../internal/pluginabi", "-o", library, "testdata/faulty.c"}, flags...)
 	if output, err := exec.Command(cmp.Or(os.Getenv("CC"), "cc"), args...).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
@@ -127,7 +127,7 @@ func TestHeaderCopyIsCurrent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if copied, _ := os.ReadFile("../../internal/pluginabi/pontoon_lab.h"); !bytes.Equal(copied, original) {
+	if copied, _ := os.ReadFile("../internal/pluginabi/pontoon_lab.h"); !bytes.Equal(copied, original) {
 		t.Error("copy include/pontoon_lab.h to labtests/inject/internal/pluginabi")
 	}
 }

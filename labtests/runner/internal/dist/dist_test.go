@@ -76,6 +76,9 @@ func TestModuleZipsAreSelfContained(t *testing.T) {
 		var libraries []string
 		for _, file := range zipped.File {
 			name := strings.TrimPrefix(file.Name, prefix)
+			if strings.HasPrefix(name, "internal/test/") {
+				t.Errorf("the module has %s", name)
+			}
 			if strings.HasSuffix(name, ".a") {
 				libraries = append(libraries, name+"="+read(name))
 			}

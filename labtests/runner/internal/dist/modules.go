@@ -63,7 +63,7 @@ func moduleFiles(o options, dir string) (contents, error) {
 		return nil, err
 	}
 	maps.DeleteFunc(files, func(name string, _ []byte) bool {
-		return strings.HasSuffix(name, "_test.go") || strings.Contains("/"+name, "/testdata/")
+		return strings.HasSuffix(name, "_test.go") || strings.Contains("/"+name, "/testdata/") || strings.HasPrefix(name, "internal/test/")
 	})
 	for _, name := range ignoredFiles(o.root, dir) {
 		delete(files, name)

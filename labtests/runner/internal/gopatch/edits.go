@@ -68,7 +68,7 @@ var seedEdits = []edit{
 	after("os/file_posix.go", "func (f *File) write(b []byte) (n int, err error) {",
 		"if fd := f.pfd.Sysfd; fd == 1 || fd == 2 { if timed := pontoonruntime.PontoonOutput(b); timed != nil { n, err = f.pfd.Write(timed); return max(0, n+len(b)-len(timed)), err } }"),
 
-	// Package trace/lines follows locks, gob's errors, and the end of the process.
+	// Package inject/lines follows locks, gob's errors, and the end of the process.
 	importRuntime("sync/mutex.go", "sync"),
 	after("sync/mutex.go", "func (m *Mutex) Lock() {", watchLock("m")),
 	after("sync/mutex.go", "func (m *Mutex) Unlock() {", watchUnlock("m")),

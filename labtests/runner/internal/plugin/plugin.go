@@ -1,5 +1,5 @@
 // Package plugin finds, builds and verifies a Raft that is a shared library and implements
-// include/pontoon_lab.h. Package plugin of go-shim/lab runs it.
+// include/pontoon_lab.h. Package plugin of labtests/inject runs it.
 package plugin
 
 import (
@@ -145,7 +145,7 @@ func (p *Plugin) Pin(work string) (string, error) {
 // verify loads the library in another process, because labrun is built without cgo.
 func verify(ctx context.Context, goPath, root, library string) error {
 	env := gotool.Environ("GOWORK=off", "GO111MODULE=on", "GOFLAGS=-buildvcs=false", "GOTOOLCHAIN=local")
-	cmd := gotool.Command(ctx, filepath.Join(root, "go-shim"), env, goPath, "run", "./internal/pluginabi/verify", library)
+	cmd := gotool.Command(ctx, filepath.Join(root, "labtests", "inject"), env, goPath, "run", "./internal/pluginabi/verify", library)
 	var output strings.Builder
 	cmd.Stdout, cmd.Stderr = &output, &output
 	err := gotool.Run(ctx, cmd)

@@ -261,7 +261,7 @@ func TestMissingRuntimeTableIsReported(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(root, "go-shim", "lab", "clock", "waits.go")
+	file := filepath.Join(root, "labtests", "inject", "clock", "waits.go")
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -159,8 +159,9 @@ func jobOf(t *testing.T, text string, clock bool, tests ...string) (Job, *bytes.
 	}
 	dir := t.TempDir()
 	files := map[string]string{
-		"go.mod":       "module 6.5840\n\ngo 1.15\n",
-		"go.work":      fmt.Sprintf("go 1.25.0\n\ngodebug default=go1.15\n\nuse .\nuse %q\n", filepath.Join(root, "go-shim")),
+		"go.mod": "module 6.5840\n\ngo 1.15\n",
+		"go.work": fmt.Sprintf("go 1.25.0\n\ngodebug default=go1.15\n\nuse .\nuse %q\nuse %q\n", filepath.Join(root, "go-shim"),
+			filepath.Join(root, "labtests", "inject")),
 		"raft.go":      "package raft\n",
 		"test_test.go": text,
 	}

@@ -18,7 +18,7 @@ func TestDetachRestoresEveryPackageOfItsCheckoutAndNoOther(t *testing.T) {
 		}
 	}
 	lab := t.TempDir()
-	must(fixture.Write("../../../..", 2023, lab))
+	must(fixture.Write("../../../../..", 2023, lab))
 	tree, err := labtree.Open(lab)
 	must(err)
 	must(os.Symlink(t.TempDir(), filepath.Join(tree.Src, "linked")), os.MkdirAll(filepath.Join(tree.Src, "old/labrpc"), 0o777))

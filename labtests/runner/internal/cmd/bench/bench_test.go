@@ -13,7 +13,7 @@ import (
 	"pontoon.dev/labrun/internal/labtree"
 )
 
-const root = "../../../.."
+const root = "../../../../.."
 
 func TestOptions(t *testing.T) {
 	o, err := full.parse(nil)

@@ -91,7 +91,7 @@ func TestHooksCompileWhateverThePackageDeclares(t *testing.T) {
 	}
 	write("raft.go", texts["raft.go"])
 	write("go.mod", "module lab\n\ngo 1.12\n")
-	work := exec.Command("go", "work", "init", ".", filepath.Join(testlab.Root(t), "go-shim"))
+	work := exec.Command("go", "work", "init", ".", filepath.Join(testlab.Root(t), "go-shim"), filepath.Join(testlab.Root(t), "labtests", "inject"))
 	build := exec.Command("go", "build", "-buildvcs=false", ".")
 	for _, cmd := range []*exec.Cmd{work, build} {
 		cmd.Dir, cmd.Env = dir, gotool.Environ("GOFLAGS=", "GO111MODULE=on", "GOWORK="+filepath.Join(dir, "go.work"))

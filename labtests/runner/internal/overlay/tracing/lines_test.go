@@ -104,7 +104,7 @@ func TestLineEditsCompile(t *testing.T) {
 		}
 		write("raft.go", texts["raft.go"])
 		write("go.mod", "module lab\n\ngo 1.18\n")
-		for _, args := range [][]string{{"work", "init", ".", filepath.Join(testlab.Root(t), "go-shim")}, {"build", "-buildvcs=false", "."}} {
+		for _, args := range [][]string{{"work", "init", ".", filepath.Join(testlab.Root(t), "go-shim"), filepath.Join(testlab.Root(t), "labtests", "inject")}, {"build", "-buildvcs=false", "."}} {
 			cmd := exec.Command("go", args...)
 			cmd.Dir, cmd.Env = dir, gotool.Environ("GOFLAGS=", "GO111MODULE=on", "GOWORK="+filepath.Join(dir, "go.work"))
 			if out, err := cmd.CombinedOutput(); err != nil {

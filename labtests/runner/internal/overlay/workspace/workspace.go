@@ -12,9 +12,15 @@ import (
 
 // The paths of Pontoon's modules that a lab may import.
 const (
-	ShimModule  = "pontoon.dev/go-shim"
-	PeersModule = "pontoon.dev/peers"
+	ShimModule   = "pontoon.dev/go-shim"
+	InjectModule = "pontoon.dev/inject"
+	PeersModule  = "pontoon.dev/peers"
 )
+
+// IsPontoons reports whether an import path is in one of those modules.
+func IsPontoons(path string) bool {
+	return slices.ContainsFunc([]string{ShimModule, InjectModule, PeersModule}, func(module string) bool { return strings.HasPrefix(path, module) })
+}
 
 // git refuses to speak of a checkout that is another user's, and go would give up
 // on that.
@@ -28,10 +34,12 @@ const goFlags = "GOFLAGS=-vet=off -buildvcs=false"
 func Write(tree *labtree.Tree, shim, work string, imports []string) (env []string, err error) {
 	// The tree's own go.work is copied, because go writes a go.work.sum next to it.
 	needed := len(imports) > 0 || tree.WorkFile != ""
+	labtests := filepath.Join(filepath.Dir(shim), "labtests")
+	inject := filepath.Join(labtests, "inject")
 	if tree.Layout == labtree.Modules {
-		file, with := "off", []string{shim}
+		file, with := "off", []string{shim, inject}
 		if slices.ContainsFunc(imports, func(path string) bool { return strings.HasPrefix(path, PeersModule) }) {
-			with = append(with, filepath.Join(filepath.Dir(shim), "labtests", "peers"))
+			with = append(with, filepath.Join(labtests, "peers"))
 		}
 		if needed {
 			file = filepath.Join(work, "go.work")
@@ -41,10 +49,12 @@ func Write(tree *labtree.Tree, shim, work string, imports []string) (env []strin
 	}
 	gopath := filepath.Join(work, "gopath")
 	if needed {
-		gopath, err = link(shim, ShimModule, gopath)
-	}
-	if err != nil {
-		return nil, err
+		if gopath, err = link(shim, ShimModule, gopath); err != nil {
+			return nil, err
+		}
+		if err := linkInGopath(gopath, InjectModule, inject); err != nil {
+			return nil, err
+		}
 	}
 	if tree.Layout == labtree.Relative {
 		// Relative imports work only outside of GOPATH.

@@ -92,8 +92,12 @@ func parseDump(lines []string, goRoot string) *dump {
 	return d
 }
 
-// tracePackage is the code that labrun adds to record a test.
-const tracePackage = "pontoon.dev/go-shim/trace"
+// addedPackages are the code that labrun adds to run a test in virtual time, and to record it.
+var addedPackages = []string{virtual.ClockPackage, "pontoon.dev/inject/hook", "pontoon.dev/inject/lines", "pontoon.dev/go-shim/trace"}
+
+func isAdded(function string) bool {
+	return slices.ContainsFunc(addedPackages, func(path string) bool { return strings.HasPrefix(function, path) })
+}
 
 // parseFrame reads a function and the place in the line below it. Frames of
 // Go's own packages, and of the files that labrun adds, are none.
@@ -107,8 +111,9 @@ func parseFrame(lines []string, i int, goRoot string) (Frame, bool) {
 	}
 	file := match[1]
 	base := path.Base(file)
-	if goRoot != "" && strings.HasPrefix(file, goRoot+"/") || base == "_cgo_gotypes.go" || base == "_testmain.go" || base == virtual.EntryName ||
-		strings.HasPrefix(strings.TrimSpace(lines[i]), virtual.ClockPackage) || strings.HasPrefix(strings.TrimSpace(lines[i]), tracePackage) {
+	isGos := goRoot != "" && strings.HasPrefix(file, goRoot+"/")
+	isGenerated := base == "_cgo_gotypes.go" || base == "_testmain.go" || base == virtual.EntryName
+	if isGos || isGenerated || isAdded(strings.TrimSpace(lines[i])) {
 		return Frame{}, false
 	}
 	function := arguments.ReplaceAllString(strings.TrimSpace(lines[i]), "")
