@@ -7,92 +7,7 @@ export GO    ?= go
 TARGET := $(CURDIR)/target
 LABRUN := $(TARGET)/labrun
 
-# $(call quote,TEXT) is TEXT as one word of the shell. A path is never passed to a function of make that splits words.
-quote = '$(subst ','\'',$(1))'
-# $(call for_make,NAME) is a variable with each $ as the user typed it, unless it has a reference such as $(HOME).
-open := (
-for_make = $(if $(findstring $$$(open),$(value $(1)))$(findstring $${,$(value $(1))),$($(1)),$(value $(1)))
-reject_shell = $(if $(findstring $$$$,$(value $(1))),$(error $(1) contains $$$$: let your shell expand the path, or write $$(NAME) for a variable))
-# zsh and fish pass on the ~ of PREFIX=~/bin. The mark anchors the substitution.
-home = $(subst <start>,,$(subst <start>~/,$(value HOME)/,<start>$(1)))
-# $(call path,NAME) is the path in a variable.
-path = $(call reject_shell,$(1))$(call home,$(call for_make,$(1)))
-absolute = $(if $(filter /%,$(firstword $(call path,$(1)))),,$(CURDIR)/)$(call path,$(1))
-# $(call option,FLAG,NAME) is a flag with the path in a variable, or nothing if that is empty.
-option = $(if $(value $(2)),$(1) $(call quote,$(call path,$(2))))
-in_target = $(call quote,$(TARGET)/$(1))
-ROOT_FLAG = -root $(call quote,$(CURDIR))
-RUN_LABRUN = $(call quote,$(LABRUN))
-
-# How to run a lab: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=kvraft,rsm LIB=static C_HOST=1
-CLOCK    = $(if $(filter-out 0,$(VIRTUAL)),-virtual,-real)
-# Other tools put a search path into the environment's LIB. The cdylib has only been run on Linux.
-LINKAGE  = $(or $(if $(filter environment,$(origin LIB)),$(filter static shared,$(LIB)),$(LIB)),$(if $(filter Linux,$(shell uname -s)),shared,static))
-ON_C_HOST = $(filter-out 0,$(C_HOST))
-C_HOST_LIBRARY = $(TARGET)/c_host.so
-# For a library, labrun would choose the bundled lab of 2025, whose parts have other names.
-TESTED_LAB = $(or $(call path,LAB),$(if $(ON_C_HOST),$(CURDIR)/labtests/src/raft))
-LABFLAGS = $(ROOT_FLAG) -impl $(if $(ON_C_HOST),$(call quote,$(C_HOST_LIBRARY)),pontoon) $(if $(TESTED_LAB),-lab $(call quote,$(TESTED_LAB))) $(if $(RUN),-run $(call quote,$(value RUN))) -count $(or $(COUNT),1) $(if $(JOBS),-jobs $(JOBS)) \
-           $(if $(filter-out 0,$(RACE)),-race) $(CLOCK) $(if $(KEEP),-keep $(KEEP)) -lib $(if $(ON_C_HOST),static,$(LINKAGE))
-
-# What the years call the parts of their labs: Raft's are 2A to 2D until 2023, and 3A to 3D since.
-PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
-LOWERCASE_PARTS = 2a 2b 2c 2d 3a 3b 3c 3d 4a 4b 4c 5a 5b 5c
-PART_TARGETS = $(addprefix test-,$(PARTS) $(LOWERCASE_PARTS))
-PART_OF_TARGET = $(if $(filter $*,$(LOWERCASE_PARTS)),$(shell echo $* | tr a-d A-D),$*)
-PARTS_IN_PARALLEL = $(and $(filter -j%,$(MAKEFLAGS)),$(word 2,$(filter $(PART_TARGETS),$(MAKECMDGOALS))))
-
-.PHONY: help help-all tools build labrun install serve dist release shimlib c-host $(PART_TARGETS) test-years
-.PHONY: etcd test-etcd bench-etcd bench-service compare bench mutants mutate sim fuzz sanitize search soak
-.PHONY: fix header pictures clean
-
-LIST = for target in $(1); do awk -F':.*\#\# ' -v t=$$target 'NF > 1 && $$1 == t {printf "  %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST); done
-help: ## list the common targets
-	@$(call LIST,test-2A test-2B test-2C test-2D test-all build install serve compare bench check clean)
-	@printf '\nLAB=/path/to/checkout runs the lab tests of your checkout, RACE=1 with the race detector, VIRTUAL=1 in virtual time.\n'
-	@printf 'make help-all lists every target and variable.\n\n'
-	@echo "Pontoon's own tests:"
-	@$(call LIST,test-quick test)
-	@printf '  %-13s %s\n' .ci/run 'a script, before a merge: also linters, the library with -race, compatibility, and every year'
-	@$(call LIST,test-release)
-
-help-all: ## list every target
-	@awk -F':.*## ' '/^## /{print "\n" substr($$0, 4)} /^[a-zA-Z0-9_-]+:.*## /{printf "  %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
-
-tools:
-	@[ -x rust/ffi/tools.sh ] || { echo "The scripts are not executable: use git clone, or unpack the archive with unzip or tar." >&2; exit 2; }
-	@rust/ffi/tools.sh
-
-build: shimlib labrun ## build libpontoon (target/release, and for Go programs) and labrun (target/labrun)
-
-# Before version 4.4, make does not pass the variables of its command line to $(shell).
-RUST_SETTINGS = $(foreach name,CARGO GO PATH RUSTC RUSTFLAGS RUSTUP_TOOLCHAIN,$(if $(filter command,$(origin $(name))),$(name)=$(call quote,$($(name)))))
-HAS_RUST := $(shell $(RUST_SETTINGS) bash rust/ffi/tools.sh rust 2>/dev/null && echo yes)
-labrun: $(if $(HAS_RUST),shimlib) ## build labrun, a single file that needs only Go to run
-	@labtests/runner/build.sh $(call quote,$(TARGET))
-
-BINDIR = # not from the environment
-install: labrun ## install labrun into BINDIR=/directory (or PREFIX, which means the same), or where go install puts programs
-	@labtests/runner/install.sh $(RUN_LABRUN) $(call quote,$(or $(call path,BINDIR),$(call path,PREFIX),$(shell $(GO) env GOBIN),$(shell $(GO) env GOPATH)/bin))
-
-serve: shimlib ## run three durable servers that speak the Redis protocol, until Ctrl-C
-	@set -o pipefail && . rust/ffi/progress.sh && with_progress "Building pontoon-kv, which takes about a minute the first time." \
-	  $(GO) -C go-shim/pontoon-kv build -v -o $(call in_target,pontoon-kv) .
-	@exec $(call in_target,pontoon-kv) demo $(call in_target,serve)
-
-dist: build ## build a release in target/dist: Go modules, the C library, programs (VERSION=v0.2.0 PLATFORMS="linux-arm64 darwin-arm64")
-	@labtests/runner/internal/dist/dist.sh $(call in_target,dist) "$(VERSION)" $(PLATFORMS)
-
-release: ## tag VERSION on a commit that adds the libraries, so that Go modules need no Rust (PLATFORMS as for dist)
-	@labtests/runner/internal/dist/release.sh "$(VERSION)" $(PLATFORMS)
-
-shimlib: tools
-	@go-shim/shimlib.sh
-
-# The library is replaced by a rename, because a running test may have loaded the old one.
-c-host: shimlib
-	@$(CC) -shared -fPIC -O2 -g -Wall -Iinclude -o $(call quote,$(C_HOST_LIBRARY)).$$$$ labtests/plugins/c_host.c \
-	  go-shim/internal/core/lib/libpontoon.a -lm -ldl -lpthread && mv $(call quote,$(C_HOST_LIBRARY)).$$$$ $(call quote,$(C_HOST_LIBRARY))
+include labtests/runner/make.mk
 
 ## Lab tests on Pontoon: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=package LIB=static C_HOST=1
 test-1: ## MapReduce
@@ -108,9 +23,62 @@ test-4B: ## the sharded key/value service
 test-5A: ## the sharded service from 2024 on; test-2, test-4C, test-5B and test-5C also follow the checkout's year
 $(PART_TARGETS): test-%: tools labrun $(if $(ON_C_HOST),c-host)
 	@$(if $(PARTS_IN_PARALLEL),set -o pipefail; )$(RUN_LABRUN) test -part $(PART_OF_TARGET) $(LABFLAGS)$(if $(PARTS_IN_PARALLEL), | labtests/runner/hold-titles.sh)
+
+## Compare, serve and build
+compare: tools labrun ## compare Pontoon with etcd's, hashicorp's, TiKV's and a textbook Raft in a short run (LAB=/path/to/checkout adds its Raft; IMPL=pontoon,own; LIMIT=60s for each run)
+	@$(RUN_LABRUN) compare $(ROOT_FLAG) $(call option,-lab,LAB) $(call option,-impl,IMPL) $(RUN_LIMIT)
+
+serve: shimlib ## run three durable servers that speak the Redis protocol, until Ctrl-C
+	@set -o pipefail && . rust/ffi/progress.sh && with_progress "Building pontoon-kv, which takes about a minute the first time." \
+	  $(GO) -C go-shim/pontoon-kv build -v -o $(call in_target,pontoon-kv) .
+	@exec $(call in_target,pontoon-kv) demo $(call in_target,serve)
+
+build: shimlib labrun ## build libpontoon (target/release, and for Go programs) and labrun (target/labrun)
+
+tools:
+	@[ -x rust/ffi/tools.sh ] || { echo "The scripts are not executable: use git clone, or unpack the archive with unzip or tar." >&2; exit 2; }
+	@rust/ffi/tools.sh
+
+# Before version 4.4, make does not pass the variables of its command line to $(shell).
+RUST_SETTINGS = $(foreach name,CARGO GO PATH RUSTC RUSTFLAGS RUSTUP_TOOLCHAIN,$(if $(filter command,$(origin $(name))),$(name)=$(call quote,$($(name)))))
+HAS_RUST := $(shell $(RUST_SETTINGS) bash rust/ffi/tools.sh rust 2>/dev/null && echo yes)
+labrun: $(if $(HAS_RUST),shimlib) ## build labrun, a single file that needs only Go to run
+	@labtests/runner/build.sh $(call quote,$(TARGET))
+
+BINDIR = # not from the environment
+install: labrun ## install labrun into BINDIR=/directory (or PREFIX, which means the same), or where go install puts programs
+	@labtests/runner/install.sh $(RUN_LABRUN) $(call quote,$(or $(call path,BINDIR),$(call path,PREFIX),$(shell $(GO) env GOBIN),$(shell $(GO) env GOPATH)/bin))
+
+dist: build ## build a release in target/dist: Go modules, the C library, programs (VERSION=v0.2.0 PLATFORMS="linux-arm64 darwin-arm64")
+	@labtests/runner/internal/dist/dist.sh $(call in_target,dist) "$(VERSION)" $(PLATFORMS)
+
+release: ## tag VERSION on a commit that adds the libraries, so that Go modules need no Rust (PLATFORMS as for dist)
+	@labtests/runner/internal/dist/release.sh "$(VERSION)" $(PLATFORMS)
+
+shimlib: tools
+	@go-shim/shimlib.sh
+
+# The library is replaced by a rename, because a running test may have loaded the old one.
+c-host: shimlib
+	@$(CC) -shared -fPIC -O2 -g -Wall -Iinclude -o $(call quote,$(C_HOST_LIBRARY)).$$$$ labtests/plugins/c_host.c \
+	  go-shim/internal/core/lib/libpontoon.a -lm -ldl -lpthread && mv $(call quote,$(C_HOST_LIBRARY)).$$$$ $(call quote,$(C_HOST_LIBRARY))
+
 test-years: tools labrun ## test every checkout in the directory LABS and print one table
 	@[ -n $(call quote,$(value LABS)) ] || { echo "LABS is not set: run make test-years LABS=/directory/of/checkouts"; exit 2; }
 	@$(RUN_LABRUN) years $(ROOT_FLAG) $(call option,-labs,LABS) $(if $(filter-out 0,$(RACE)),-race) $(if $(filter-out 0,$(VIRTUAL)),,-real)
+
+LIST = for target in $(1); do awk -F':.*\#\# ' -v t=$$target 'NF > 1 && $$1 == t {printf "  %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST); done
+help: ## list the common targets
+	@$(call LIST,test-2A test-2B test-2C test-2D test-all build install serve compare bench check clean)
+	@printf '\nLAB=/path/to/checkout runs the lab tests of your checkout, RACE=1 with the race detector, VIRTUAL=1 in virtual time.\n'
+	@printf 'make help-all lists every target and variable.\n\n'
+	@echo "Pontoon's own tests:"
+	@$(call LIST,test-quick test)
+	@printf '  %-13s %s\n' .ci/run 'a script, before a merge: also linters, the library with -race, compatibility, and every year'
+	@$(call LIST,test-release)
+
+help-all: ## list every target
+	@awk -F':.*## ' '/^## /{print "\n" substr($$0, 4)} /^[a-zA-Z0-9_-]+:.*## /{printf "  %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 ## etcd on Pontoon's Raft
 # etcd comes from Go's module proxy. RAFT=own is etcd on its own Raft, to compare with.
@@ -130,11 +98,6 @@ bench-service: shimlib ## benchmark durable servers against dragonboat, hashicor
 	@$(BENCH) $(if $(KEYS),-keys $(KEYS)) $(if $(value PROFILE),-cpuprofile $(call quote,$(call absolute,PROFILE))) service
 
 ## Benchmarks and deeper testing
-# As for make search, a plain number is in seconds. Other tools may have a LIMIT in the environment.
-RUN_LIMIT = $(if $(and $(LIMIT),$(filter command,$(origin LIMIT))),-limit "$(shell echo '$(LIMIT)' | sed 's/^[0-9.]*$$/&s/')")
-compare: tools labrun ## compare Pontoon with etcd's, hashicorp's, TiKV's and a textbook Raft in a short run (LAB=/path/to/checkout adds its Raft; IMPL=pontoon,own; LIMIT=60s for each run)
-	@$(RUN_LABRUN) compare $(ROOT_FLAG) $(call option,-lab,LAB) $(call option,-impl,IMPL) $(RUN_LIMIT)
-
 comma := ,
 bench: tools labrun ## benchmark Pontoon against other Rafts or another checkout: a table and target/bench.html (QUICK=1 IMPL=pontoon,etcd,/my/raft AGAINST=/other/checkout ONLY=regexp REPEATS=n MARKDOWN=1)
 	@$(RUN_LABRUN) bench $(ROOT_FLAG) $(if $(MARKDOWN),-markdown) $(if $(QUICK),-quick) $(if $(ONLY),-only $(call quote,$(value ONLY))) $(if $(REPEATS),-repeats $(REPEATS)) $(call option,-lab,LAB) \
@@ -178,6 +141,10 @@ pictures: tools labrun ## redraw the pictures in docs with a headless Chromium (
 clean: ## remove the build products
 	$(CARGO) clean --quiet
 	rm -f go-shim/internal/core/lib/{*.a,hash.go,pontoon_musl.h}
+
+.PHONY: help help-all tools build labrun install serve dist release shimlib c-host $(PART_TARGETS) test-years
+.PHONY: etcd test-etcd bench-etcd bench-service compare bench mutants mutate sim fuzz sanitize search soak
+.PHONY: fix header pictures clean
 
 # make test, make check and the other gates. A copy of the source without .ci still builds.
 -include .ci/gates.mk

@@ -65,7 +65,7 @@ func textbookRaft(t *testing.T, year int, dir string) {
 func builds(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles lab trees: make test-long runs it")
+		t.Skip("it compiles lab trees: make test-release runs it")
 	}
 }
 

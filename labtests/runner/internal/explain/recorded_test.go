@@ -29,7 +29,7 @@ type service struct {
 func compileService(t *testing.T, feature string) *service {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles a Rust library: make test-long runs it")
+		t.Skip("it compiles a Rust library: make test-release runs it")
 	}
 	ctx := context.Background()
 	root, err := checkout.Find("")

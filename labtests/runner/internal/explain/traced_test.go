@@ -50,7 +50,7 @@ func compile(t *testing.T, raft replace.Raft, feature string, tests ...string) *
 func compileIn(t *testing.T, raft replace.Raft, feature, lab string, real bool, tests ...string) *traced {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles lab trees: make test-long runs it")
+		t.Skip("it compiles lab trees: make test-release runs it")
 	}
 	ctx := context.Background()
 	try := func(err error) {

@@ -89,7 +89,7 @@ func TestHarnessKeepsWhatItUsesOfTheStudent(t *testing.T) {
 				return
 			}
 			if testing.Short() {
-				return // make test-long also compiles the result
+				return // make test-release also compiles the result
 			}
 			if err := o.Write(); err != nil {
 				t.Fatal(err)

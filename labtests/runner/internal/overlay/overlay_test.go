@@ -37,11 +37,11 @@ func planWith(t *testing.T, tree *labtree.Tree, options Options) *Overlay {
 	return o
 }
 
-// skipIfShort leaves a test that compiles a lab tree to make test-long.
+// skipIfShort leaves a test that compiles a lab tree to make test-release.
 func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles a lab tree: make test-long runs it")
+		t.Skip("it compiles a lab tree: make test-release runs it")
 	}
 }
 

@@ -147,7 +147,7 @@ func job(t *testing.T, clock bool, tests ...string) (Job, *bytes.Buffer) {
 func jobOf(t *testing.T, text string, clock bool, tests ...string) (Job, *bytes.Buffer) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles a lab package: make test-long runs it")
+		t.Skip("it compiles a lab package: make test-release runs it")
 	}
 	goPath, err := exec.LookPath("go")
 	if err != nil {

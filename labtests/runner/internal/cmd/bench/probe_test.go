@@ -19,7 +19,7 @@ import (
 func builds(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles lab trees: make test-long runs it")
+		t.Skip("it compiles lab trees: make test-release runs it")
 	}
 }
 

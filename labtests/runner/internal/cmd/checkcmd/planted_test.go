@@ -74,7 +74,7 @@ func TestMain(m *testing.M) {
 func buggyRaft(t *testing.T) compiled {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles a lab tree: make test-long runs it")
+		t.Skip("it compiles a lab tree: make test-release runs it")
 	}
 	c, err := buildBuggyRaft()
 	if err != nil {

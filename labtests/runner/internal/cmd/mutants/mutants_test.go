@@ -24,7 +24,7 @@ func root(t *testing.T) string {
 // one that has the feature: else the search would find nothing whatever happens.
 func TestReleaseHasNoMutant(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it compiles a Rust library: make test-long runs it")
+		t.Skip("it compiles a Rust library: make test-release runs it")
 	}
 	all, err := List(root(t))
 	if err != nil {
