@@ -140,6 +140,23 @@ func TestGoTestIncludesVet(t *testing.T) {
 			t.Errorf("%q: exit code %d\n%s%s", flags, code, out, words)
 		}
 	}
+	_, out, _ := l.run(nil, "-impl", "own", "-run", "StoreFirst", "-json", "-")
+	if log := read(t, document(t, out).GoTest.Log); !strings.Contains(log, "note.go:5") {
+		t.Errorf("the log lacks the finding:\n%s", log)
+	}
+}
+
+func TestGoTestRunsMapReduceOnce(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 2026, func(dir string) error {
+		return os.WriteFile(filepath.Join(dir, "src", "mr", "store_test.go"), []byte(strings.Replace(sharingTests, "package raft", "package mr", 1)), 0o666)
+	})
+	for flags, runs := range map[string]int{"": 1, "-jobs 1": 2} {
+		code, out, words := l.run(nil, append(strings.Fields(flags), "mr", "-impl", "own", "-run", "StoreFirst")...)
+		if code != 0 || strings.Count(out, "... Passed") != runs || strings.Contains(words, "-virtual") {
+			t.Errorf("%q: exit code %d\n%s%s", flags, code, out, words)
+		}
+	}
 }
 
 func TestGoTestInterruptedIsNoSuccess(t *testing.T) {

@@ -59,6 +59,9 @@ func (v *PlainView) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// AddToLog keeps text that go test has printed elsewhere.
+func (v *PlainView) AddToLog(text string) { _, _ = v.log.Write([]byte(text)) }
+
 func (v *PlainView) addLine(line string) {
 	if v.isFailing && !strings.HasPrefix(line, "    ") {
 		v.summarize(&virtual.Outcome{Verdict: virtual.Fail, Ended: true, Output: v.test.Bytes()})

@@ -39,6 +39,7 @@ type session struct {
 	debugger []string          // the command of -debug
 	names    *strings.Replacer // of files in a copy of the tree: the user's; nil if there is none
 
+	vetReport   string        // why vet has stopped plain go test, or ""
 	instruments instruments   // of the last compilation
 	inits       *initFallback // nil if no test can fall back to the student's init functions
 }

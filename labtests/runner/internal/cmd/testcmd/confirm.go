@@ -29,6 +29,7 @@ type Confirmation struct {
 	tree     *labtree.Tree
 	tests    int
 	estimate time.Duration
+	canSkip  bool             // the passes ran in virtual time, so -virtual would work
 	document *passes.Document // nil without -json
 }
 
@@ -71,6 +72,7 @@ func (s *session) goTest() passes.GoTest {
 func (s *session) planConfirmation(report *passes.Report, document *passes.Document) {
 	c := s.confirmation
 	c.tests, c.document = len(s.goTestTests()), document
+	c.canSkip = !s.real
 	c.keepInit = c.keepInit || s.inits.areNeeded()
 	for _, row := range report.Rows() {
 		c.estimate += row.P50
@@ -134,6 +136,7 @@ func (c *Confirmation) goTest(ctx context.Context, record *passes.GoTestRecord) 
 	err = s.runPlainInto(ctx, view)
 	meter.End()
 	if errors.Is(err, cli.ErrFailed) || errors.As(err, new(*exec.ExitError)) {
+		view.AddToLog(s.vetReport)
 		record.Log = view.Fail(c.newKeeper(), filepath.Base(c.tree.Dir), record.Repeat)
 		if view.Failed != nil {
 			fmt.Fprintln(c.results(), "    labrun: each test has passed in a process of its own; look for state that tests share, and for code that depends on timing")
@@ -149,7 +152,7 @@ func (c *Confirmation) goTest(ctx context.Context, record *passes.GoTestRecord) 
 func (c *Confirmation) announcement() string {
 	text := fmt.Sprintf("labrun: running %s of %s with plain go test, which takes about %v",
 		layout.Count(c.tests, "test"), filepath.Base(c.tree.Dir), max(time.Second, c.estimate.Round(time.Second)))
-	if c.real || c.tree.MapReduce() {
+	if !c.canSkip {
 		return text
 	}
 	return text + "; -virtual skips this step"

@@ -33,6 +33,9 @@ func (s *session) mapReduce(ctx context.Context, root string, tree *labtree.Tree
 	if err := s.begin(ctx, root, copied); err != nil {
 		return err
 	}
+	if s.plain() && s.testsUsersCode(tree) && len(s.goTestTests()) == len(s.sel.Names) {
+		return s.runPlain(ctx, os.Stdout) // it would follow the same tests on the same clock
+	}
 	if !s.plain() {
 		if err := s.addFiles(false); err != nil {
 			return err

@@ -91,7 +91,8 @@ func (s *session) printVetFindings(findings string) {
 	if s.names != nil {
 		findings = s.names.Replace(findings)
 	}
-	fmt.Fprintf(os.Stderr, "labrun: go test runs no test, because go vet rejects package %s:\n%s\n", s.overlay.Name, strings.TrimSpace(findings))
+	s.vetReport = fmt.Sprintf("labrun: go test runs no test, because go vet rejects package %s:\n%s\n", s.overlay.Name, strings.TrimSpace(findings))
+	fmt.Fprint(os.Stderr, s.vetReport)
 }
 
 // runPlainInto is runPlain with a writer for its output.
