@@ -18,13 +18,13 @@ const (
 	listEnds   = "<!-- end of the lists -->\n"
 )
 
-// FINDINGS.md lists the rules as they are.
+// docs/reference/findings.md lists the rules as they are.
 func TestDocsListTheRules(t *testing.T) {
 	root, err := checkout.Find("")
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(root, "labtests", "runner", "FINDINGS.md")
+	path := filepath.Join(root, "docs", "reference", "findings.md")
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -62,7 +62,7 @@ func table(b *strings.Builder, rules []Rule) {
 	for _, r := range rules {
 		where := ""
 		if r.Read != "" {
-			page := "../../" + r.Read
+			page := "../" + strings.TrimPrefix(r.Read, "docs/")
 			where = fmt.Sprintf(" ([%s](%s))", strings.TrimSuffix(filepath.Base(page), ".md"), page)
 		}
 		fmt.Fprintf(b, "| `%s` | %s%s |\n", r.ID, r.Title, where)
