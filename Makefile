@@ -1,4 +1,4 @@
-# Pontoon: one entry for everything. `make help-all` lists the targets.
+# Pontoon: a Raft in Rust, under the Go tests of the 6.824 labs and in Go services. `make help-all` lists the targets.
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 
@@ -123,7 +123,7 @@ sanitize: tools ## ThreadSanitizer over the C programs with threads, and Address
 mutants: tools labrun test-mutants-go ## enable each deliberate bug in turn and report which tests detect it, and how soon (paper, simulator, lab); REPEATS=n seed ranges and lab passes
 	@$(RUN_LABRUN) mutants $(ROOT_FLAG) -ranges $(or $(REPEATS),1) -passes $(or $(REPEATS),1)
 
-mutate: tools $(if $(findstring go-shim,$(IN)),shimlib) ## list the random mutations that no test detects: IN=rust/core (a crate, package or files) SEED=n COUNT=20 JOBS=n BUDGET=10s ONLY=id,id
+mutate: tools $(if $(findstring go-shim,$(IN))$(findstring inject,$(IN)),shimlib) ## list the random mutations that no test detects: IN=rust/core (a crate, package or files) SEED=n COUNT=20 JOBS=n BUDGET=10s ONLY=id,id
 	@.ci/mutate $(call quote,$(IN)) $(if $(SEED),-seed $(SEED)) $(if $(COUNT),-count $(COUNT)) $(if $(JOBS),-jobs $(JOBS)) $(if $(BUDGET),-budget $(BUDGET)) $(if $(ONLY),-only $(ONLY))
 
 fix: ## format, and rewrite the generated header

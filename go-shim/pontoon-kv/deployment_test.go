@@ -312,7 +312,7 @@ func (s *statefulSet) write() (check func()) {
 
 func TestStatefulSetLosesNothing(t *testing.T) {
 	if os.Getenv("PONTOON_LONG") == "" {
-		t.Skip("set PONTOON_LONG=1, as make test-long does")
+		t.Skip("set PONTOON_LONG=1, as make test-release does")
 	}
 	for name, isOrdered := range map[string]bool{"ordered": true, "parallel": false} {
 		t.Run(name, func(t *testing.T) {

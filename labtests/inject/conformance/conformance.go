@@ -8,8 +8,6 @@
 // not arise, the scenario is inconclusive and does not count as a failure.
 //
 // The package is a part of labrun, and its API can change in any release.
-//
-// The API is for labrun and the labs, and can change in any release.
 package conformance
 
 import (

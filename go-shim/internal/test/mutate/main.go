@@ -88,8 +88,8 @@ func run(ctx context.Context, o options, lister string) error {
 			return measure(ctx, o, crate{dir, lister}, files, os.Stdout)
 		}
 	}
-	if !isWithin(o.paths[0], "go-shim") {
-		return fmt.Errorf("%s is not in rust/core, rust/store, rust/ffi or go-shim", o.paths[0])
+	if !isWithin(o.paths[0], "go-shim") && !isWithin(o.paths[0], "labtests/inject") {
+		return fmt.Errorf("%s is not in rust/core, rust/store, rust/ffi, go-shim or labtests/inject", o.paths[0])
 	}
 	dir := o.paths[0]
 	if strings.HasSuffix(dir, ".go") {

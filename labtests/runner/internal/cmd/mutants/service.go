@@ -25,7 +25,7 @@ var Bugs = []Bug{
 	{"lost-map-counts", "lab/mapreduce/schedule.go", "t.giveUp(r)", "t.finish(r)", "raft", "mr", "crash"},
 	{"command-twice", "rsm/sessions.go", "case serial > entry.serial:", "case serial >= entry.serial:", "raft", "kvraft", "TestUnreliable3A TestUnreliableOneKey3A"},
 	{"append-twice", "lab/service/single.go", "latest.serial == serial {", "latest.serial > serial {", "raft", "kvsrv", "TestUnreliable2 TestUnreliableOneKey2"},
-	{"never-maybe", "kv/alone.go", "WrongVersion && !first:", "WrongVersion && first && !first:", "raft1", "kvsrv1", "TestUnreliableNet"},
+	{"never-maybe", "lab/kv/alone.go", "WrongVersion && !first:", "WrongVersion && first && !first:", "raft1", "kvsrv1", "TestUnreliableNet"},
 	{"release-of-others", "lab/service/lock.go", "value == name && !l.put", `value != "" && !l.put`, "raft1", "lock", "TestHardRelease"},
 	{"shard-in-two-groups", "lab/shards/state.go", "s.shards[n] = nil", "_ = n", "raft", "shardkv", "TestJoinLeave TestSnapshot"},
 	{"table-left-behind", "lab/shards/state.go", "s.shards[n].append(", "(&shard{data: s.shards[n].data}).append(", "raft", "shardkv", "TestUnreliable2 TestUnreliable3"},
