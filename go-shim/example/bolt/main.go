@@ -4,7 +4,8 @@
 //
 // Start all servers with the same peers, and create the cluster once:
 //
-//	for n in 1 2 3; do bolt -id $n -raft localhost:700$n -http localhost:800$n -peers localhost:7001,localhost:7002,localhost:7003 & done
+//	peers=localhost:7001,localhost:7002,localhost:7003
+//	for n in 1 2 3; do bolt -dir bolt-$n -raft localhost:700$n -http localhost:800$n -peers $peers & done
 //	sleep 1 && curl -X POST localhost:8001/cluster/init
 //	curl -X POST localhost:8003/visits
 package main
@@ -29,20 +30,19 @@ import (
 
 func main() {
 	var config cluster.Config
-	id := flag.Uint64("id", 1, "number of the server; the data is in the directory bolt-NUMBER")
+	flag.StringVar(&config.Dir, "dir", "", "data directory (required)")
 	flag.StringVar(&config.Address, "raft", "localhost:7001", "address for other servers")
 	flag.StringVar(&config.ClientAddress, "http", "localhost:8001", "address for clients")
 	peers := flag.String("peers", "", "comma-separated -raft addresses of all servers (required)")
 	flag.Parse()
-	if *peers == "" {
-		fmt.Fprintln(os.Stderr, "-peers is needed")
+	if config.Dir == "" || *peers == "" {
+		fmt.Fprintln(os.Stderr, "-dir and -peers are needed")
 		flag.Usage()
 		os.Exit(2)
 	}
 	config.Peers = strings.Split(*peers, ",")
 	clients, err := net.Listen("tcp", config.ClientAddress)
 	check(err)
-	config.Dir = fmt.Sprint("bolt-", *id)
 	run(config, clients, func(c *counters) raft.Saver { return c })
 }
 

@@ -27,8 +27,9 @@ type counters struct {
 	values map[string]int
 }
 
-// Apply increments the counter that the command names. No name is empty, so a later version can propose
-// an empty command to mark where a new format begins.
+// Apply increments the counter that the command names. It first checks for a command that only a later version
+// knows, because skipping one would make the servers diverge. Any other bytes are a name, so a later version
+// must propose an empty command before it uses a new format.
 func (c *counters) Apply(entry raft.Entry) any {
 	if len(entry.Command) == 0 {
 		log.Panicf("entry %d has an unknown command: upgrade this server", entry.Index)
