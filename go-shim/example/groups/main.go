@@ -1,7 +1,8 @@
 // Groups runs a thousand Rafts in each of three processes. They share the syncs of one
 // disk and the connections of one transport, so that a group costs little:
 //
-//	go run pontoon.dev/go-shim/example/groups -id 1    and the same with 2 and 3
+//	go run pontoon.dev/go-shim/example/groups -id 1 -bootstrap    once, and the same with 2 and 3
+//	go run pontoon.dev/go-shim/example/groups -id 1               and the same with 2 and 3
 //
 // Each process prints every 5 s what its leaders have committed, and what it has used of a
 // processor. With -every 1s each leader writes once a second.
@@ -9,7 +10,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -33,18 +33,23 @@ func main() {
 	id := flag.Uint64("id", 1, "server ID: 1, 2 or 3")
 	groups := flag.Uint64("groups", 1000, "number of Raft groups")
 	every := flag.Duration("every", 0, "how often each leader writes a command; 0: never")
+	bootstrap := flag.Bool("bootstrap", false, "prepare this server for new groups and exit; never use it after a lost disk")
 	flag.Parse()
 	slog.SetLogLoggerLevel(slog.LevelWarn) // every group logs its elections at level Info
-	tcp, err := transport.Listen(transport.Options{ID: *id, Address: fmt.Sprint("localhost:", 7100+*id), InsecurePlainText: true})
-	check(err)
 	disk, err := storage.Open(fmt.Sprint("groups-", *id))
 	check(err)
 	founders := []raft.Member{{ID: 1, Address: "localhost:7101"}, {ID: 2, Address: "localhost:7102"}, {ID: 3, Address: "localhost:7103"}}
+	if *bootstrap {
+		for group := uint64(1); group <= *groups; group++ {
+			check(raft.Bootstrap(disk.Group(group), founders...))
+		}
+		check(disk.Close())
+		return
+	}
+	tcp, err := transport.Listen(transport.Options{ID: *id, Address: fmt.Sprint("localhost:", 7100+*id), InsecurePlainText: true})
+	check(err)
 	c := &counter{}
 	for group := uint64(1); group <= *groups; group++ {
-		if err := raft.Bootstrap(disk.Group(group), founders...); !errors.Is(err, raft.ErrNotEmpty) { // after a lost disk, this can start a second cluster
-			check(err)
-		}
 		link := tcp.Group(group)
 		// Seldom heartbeats: of a thousand leaders somebody always speaks.
 		node, err := raft.New(raft.Config{

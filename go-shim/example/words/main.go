@@ -1,7 +1,9 @@
 // Command words is a durable, replicated map over HTTP, on package raft by itself; counter uses package cluster.
-// It calls raft.Bootstrap at every start, which can start a second cluster after storage is lost.
-// Start it three times, with -id 1, 2 and 3. Then, for instance:
+// Prepare each server once, and then start it. A server without its data does not start, because a Bootstrap at
+// every start could create a second cluster after storage is lost.
 //
+//	for n in 1 2 3; do words -id $n -bootstrap; done
+//	for n in 1 2 3; do words -id $n & done
 //	curl -X PUT -d hello localhost:8001/greeting && curl localhost:8003/greeting
 package main
 
@@ -68,17 +70,20 @@ func (w *words) Restore(snapshot raft.Snapshot) error {
 
 func main() {
 	id := flag.Uint64("id", 1, "server ID: 1, 2 or 3")
+	bootstrap := flag.Bool("bootstrap", false, "prepare this server for a new cluster and exit; never use it after a lost disk")
 	flag.Parse()
 	folder, w := fmt.Sprint("words-", *id), &words{}
 	disk, err := storage.Open(folder + "/log")
 	check(err)
+	if *bootstrap {
+		check(raft.Bootstrap(disk.Group(1), raft.Member{ID: 1, Address: "localhost:7001"},
+			raft.Member{ID: 2, Address: "localhost:7002"}, raft.Member{ID: 3, Address: "localhost:7003"}))
+		check(disk.Close())
+		return
+	}
 	tcp, err := transport.Listen(transport.Options{ID: *id, Address: fmt.Sprint("localhost:", 7000+*id), InsecurePlainText: true})
 	check(err)
 	network := tcp.Group(1)
-	if err := raft.Bootstrap(disk.Group(1), raft.Member{ID: 1, Address: "localhost:7001"}, raft.Member{ID: 2, Address: "localhost:7002"},
-		raft.Member{ID: 3, Address: "localhost:7003"}); !errors.Is(err, raft.ErrNotEmpty) { // it is not empty after a restart
-		check(err)
-	}
 	node, err := raft.New(raft.Config{ID: *id, SnapshotDir: folder + "/snapshots", ForwardProposals: true}, w, disk.Group(1), network)
 	check(err)
 	network.Serve(node)
