@@ -150,13 +150,14 @@ func TestDocumentsShowTestedCode(t *testing.T) {
 	collapse := func(code string) string { return strings.Join(strings.Fields(code), " ") }
 	for page, program := range map[string]string{
 		"README.md": "go-shim/example/words/readme_test.go",
-		"docs/service.md": "go-shim/example/words/readme_test.go go-shim/example/words/recipes_test.go " +
-			"go-shim/example/counter/main.go go-shim/example/sharedport/main.go",
-		"docs/reference/leadership.md": "go-shim/example/words/readme_test.go go-shim/example/words/recipes_test.go",
-		"docs/node.md":                 "go-shim/example/words/readme_test.go",
-		"docs/reference/tls.md":        "go-shim/example/words/readme_test.go",
-		"docs/reference/migrating.md":  "go-shim/example/words/readme_test.go",
-		"docs/rust.md":                 "rust/core/examples/three_nodes.rs",
+		"docs/service.md": "go-shim/example/locks/locks.go go-shim/example/locks/api.go " +
+			"go-shim/example/locks/main.go go-shim/example/locks/locks_test.go",
+		"docs/reference/go-service.md": "go-shim/example/words/readme_test.go go-shim/example/words/recipes_test.go " +
+			"go-shim/example/sharedport/main.go",
+		"docs/node.md":                "go-shim/example/words/readme_test.go",
+		"docs/reference/tls.md":       "go-shim/example/words/readme_test.go",
+		"docs/reference/migrating.md": "go-shim/example/words/readme_test.go",
+		"docs/rust.md":                "rust/core/examples/three_nodes.rs",
 	} {
 		source, excerpts := "", 0
 		for _, file := range strings.Fields(program) {

@@ -5,7 +5,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -116,7 +115,7 @@ func runDocumentedServer(t *testing.T, dir, certificates, address string, isInit
 	}
 	node := server.Node
 
-	// docs/reference/leadership.md shows this loop.
+	// docs/reference/go-service.md shows this loop.
 	setActive := func(isLeader bool) {
 		if isLeader {
 			cancel()
@@ -155,7 +154,6 @@ func TestDocumentedServerJoins(t *testing.T) {
 	check(node.Read(ctx)) // only a member gets the log
 }
 
-// docs/service.md shows this test.
 func TestWordsSurviveAnHourOfFaults(t *testing.T) {
 	rafttest.Check(t, rafttest.Spec[*words]{
 		New: func(*raft.Node) *words { return &words{} },
@@ -188,7 +186,7 @@ func (m *sequence) Restore(snapshot []byte) error {
 	return err
 }
 
-// docs/service.md shows sequence, and the lines that use sessions.
+// docs/reference/go-service.md shows sequence, and the lines that use sessions.
 func TestDocumentedRetryExecutesOnce(t *testing.T) {
 	t.Parallel()
 	check, ctx := checker(t), t.Context()
@@ -258,7 +256,7 @@ func TestDocumentedTLSRejectsARevokedCertificate(t *testing.T) {
 	}
 }
 
-// docs/service.md shows the lines that ask Health.
+// docs/reference/go-service.md shows the lines that ask Health.
 func TestDocumentedTimeoutNamesItsCause(t *testing.T) {
 	t.Parallel()
 	server, err := cluster.Open(cluster.Config{Dir: t.TempDir(), Address: "127.0.0.1:0", InsecurePlainText: true}, echo{})
@@ -287,7 +285,7 @@ type command struct {
 
 var errDeposed = errors.New("the command comes from an earlier leader")
 
-// stock has the lines of Apply that docs/service.md shows.
+// stock has the lines of Apply that docs/reference/go-service.md shows.
 type stock struct {
 	echo
 	count int
@@ -295,9 +293,7 @@ type stock struct {
 
 func (s *stock) Apply(entry raft.Entry) any {
 	var c command
-	decoder := json.NewDecoder(bytes.NewReader(entry.Command))
-	decoder.DisallowUnknownFields() // a new field makes a new command too
-	if err := decoder.Decode(&c); err != nil {
+	if err := json.Unmarshal(entry.Command, &c); err != nil {
 		log.Panicf("entry %d: %v: upgrade this server", entry.Index, err)
 	}
 	if c.Term != 0 && c.Term != entry.Term {
@@ -312,20 +308,6 @@ func (s *stock) Apply(entry raft.Entry) any {
 	return s.count
 }
 
-func TestDocumentedApplyStopsAtAnUnknownCommand(t *testing.T) {
-	for _, unknown := range []string{`{"Op":"double"}`, `{"Op":"add","Amount":1,"Times":2}`} {
-		s := &stock{}
-		func() {
-			defer func() {
-				if recover() == nil || s.count != 0 {
-					t.Errorf("%s was applied", unknown)
-				}
-			}()
-			s.Apply(raft.Entry{Command: []byte(unknown)})
-		}()
-	}
-}
-
 // delayedNode runs a function before each proposal.
 type delayedNode struct {
 	*raft.Node
@@ -337,7 +319,7 @@ func (n delayedNode) Propose(ctx context.Context, command []byte) (raft.Result, 
 	return n.Node.Propose(ctx, command)
 }
 
-// docs/service.md shows the body of this function.
+// docs/reference/go-service.md shows the body of this function.
 func runJob(ctx context.Context, server delayedNode) (result raft.Result, err error) {
 	if state := server.State(); state.Role == raft.Leader {
 		encoded, _ := json.Marshal(command{Op: "add", Amount: 1, Term: state.Term})

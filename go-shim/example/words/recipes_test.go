@@ -36,7 +36,7 @@ func runWithAddresses(t *testing.T, test func(c *rafttest.Cluster)) {
 	})
 }
 
-// docs/service.md shows this check.
+// docs/reference/go-service.md shows this check.
 func allowLocalRead(ctx context.Context, server *raft.Node, hasCaughtUp *atomic.Bool) error {
 	if !hasCaughtUp.Load() { // an atomic.Bool that is false at every start
 		if err := server.Read(ctx); err != nil {
@@ -63,7 +63,7 @@ func TestDocumentedLocalReadsNeedALeaderOnlyAfterAStart(t *testing.T) {
 	})
 }
 
-// docs/reference/leadership.md shows these loops.
+// docs/reference/go-service.md shows these loops.
 func TestDocumentedLoopsFindTheLeaderAndASilentFollower(t *testing.T) {
 	runWithAddresses(t, func(c *rafttest.Cluster) {
 		server, check := c.Leader(), checker(t)
