@@ -124,8 +124,8 @@ func (p *Plugin) Prepare(ctx context.Context, root, labDir string) error {
 	return err
 }
 
-// LibraryEnv makes the tests load the result of Pin. It equals the constant of go-shim's package
-// plugin, which needs cgo.
+// LibraryEnv makes the tests load the result of Pin. It equals the constant of package plugin
+// in labtests/inject, which needs cgo.
 const LibraryEnv = "PONTOON_LAB_LIBRARY"
 
 // Pin copies a prepared project's library to a new directory in work, so that a later cargo build
