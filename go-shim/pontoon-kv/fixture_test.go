@@ -151,11 +151,19 @@ func checkClusterFixture(t *testing.T, name string) {
 // checkFixtureContent compares a database with the commands of testdata/write-fixture.py.
 func checkFixtureContent(t *testing.T, name string, db *database) {
 	t.Helper()
+	checkFixtureKeys(t, name, db)
+	wantAnswers := []onceReply{{"first", 7, []byte(":41\r\n")}, {"second", 1, []byte(":42\r\n")}}
+	if answers := db.once.Values(); !reflect.DeepEqual(answers, wantAnswers) {
+		t.Errorf("%s: the remembered replies are %+v", name, answers)
+	}
+}
+
+func checkFixtureKeys(t *testing.T, name string, db *database) {
+	t.Helper()
 	wantKeys := map[string]string{
 		"plain": "value+appended", "empty": "", "binary\xff\x00": "\xfe\r\n\x00", "counter": "42", "expiring": "soon",
 		"padding": strings.Repeat("p", 2000), "later": "\x80entry", "later expiring": "too",
 	}
-	wantAnswers := []onceReply{{"first", 7, []byte(":41\r\n")}, {"second", 1, []byte(":42\r\n")}}
 	const ttl = 1_000_000_000 // milliseconds; the fixture took less than a minute to write
 	keys := map[string]string{}
 	db.keys.scan(0, 1<<62, func(name []byte, v value) {
@@ -168,9 +176,5 @@ func checkFixtureContent(t *testing.T, name string, db *database) {
 	})
 	if !reflect.DeepEqual(keys, wantKeys) || db.keys.count != len(wantKeys) {
 		t.Errorf("%s: %d keys: %q", name, db.keys.count, keys)
-	}
-	answers := db.once.Values()
-	if !reflect.DeepEqual(answers, wantAnswers) {
-		t.Errorf("%s: the remembered replies are %+v", name, answers)
 	}
 }

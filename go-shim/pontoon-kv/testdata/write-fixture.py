@@ -4,10 +4,11 @@
 Writes the data directories that fixture_test.go expects, with the given build of pontoon-kv, whose
 servers are then killed. KIND is one of:
 
-  peers     three servers with -peers (the default)
+  sessions  three servers with -peers, scripts, names from SESSION and a backup (the default); needs 0.2.0 or later
 
-The other kinds need a build that has -id, -found and -join, which means 0.1.15 or earlier:
+The other kinds choose their names for ONCE, and all but the first use -id, -found or -join. They need 0.1.15 or earlier:
 
+  peers     three servers with -peers
   single    one server, at the top of the archive
   pair      two servers, their INFO and a backup; needs 0.1.1 or later
   three     three servers, with only the commands of 0.1.0
@@ -23,7 +24,7 @@ import tarfile
 import tempfile
 import time
 
-SIZES = {"peers": 3, "single": 1, "pair": 2, "three": 3, "joined": 3, "wildcard": 3, "moving": 3}
+SIZES = {"sessions": 3, "peers": 3, "single": 1, "pair": 2, "three": 3, "joined": 3, "wildcard": 3, "moving": 3}
 IN_SNAPSHOT = [
     [b"SET", b"plain", b"value"], [b"SET", b"empty", b""], [b"SET", b"binary\xff\x00", b"\xfe\r\n\x00"],
     [b"SET", b"deleted", b"x"], [b"SET", b"expiring", b"soon", b"EX", b"1000000"],
@@ -36,6 +37,9 @@ IN_LOG = [
 ]
 # Only entries of version 2 can hold these. Together they change nothing.
 VERSION_2 = [[b"RENAME", b"plain", b"moved"], [b"MSETNX", b"a", b"1", b"b", b"2"], [b"RENAMENX", b"moved", b"plain"], [b"UNLINK", b"a", b"b"]]
+# It has the effect of the commands in IN_LOG other than ONCE.
+SCRIPT = b"""redis.call('APPEND', 'plain', '+appended'); redis.call('DEL', 'deleted'); redis.call('SET', 'later', ARGV[1])
+return redis.call('SET', 'later expiring', 'too', 'PX', '1000000000')"""
 
 
 def free_port() -> int:
@@ -82,7 +86,7 @@ def member_list(servers: list[Server]) -> str:
 
 def create_cluster(kind: str, servers: list[Server]) -> None:
     for s in servers:
-        if kind == "peers":
+        if kind in ("sessions", "peers"):
             s.start("-peers", ",".join(peer.listen for peer in servers))
         elif kind == "joined" and s.id > 1:
             s.start("-id", str(s.id), "-join", servers[0].clients)
@@ -92,9 +96,9 @@ def create_cluster(kind: str, servers: list[Server]) -> None:
             s.start("-id", str(s.id), "-found", member_list(servers).replace("127.0.0.1", "0.0.0.0"))
         else:
             s.start("-id", str(s.id), "-found", member_list(servers))
-    if kind == "peers":
+    if kind in ("sessions", "peers"):
         send(servers[:1], [b"RAFT", b"INIT"])
-    if kind in ("peers", "joined"):
+    if kind in ("sessions", "peers", "joined"):
         time.sleep(8)  # the servers join
     if kind == "joined":
         send(servers, [b"RAFT", b"DEMOTE", b"3"])
@@ -107,6 +111,25 @@ def begin_move(servers: list[Server]) -> None:
     servers[0].start("-id", "1", "-found", member_list(servers))
     time.sleep(1)
     assert pathlib.Path(servers[0].data, "moved").exists(), "the move has not begun"
+
+
+def write_sessions(servers: list[Server], root: str) -> None:
+    """Both the snapshot and the log after it get a session with a command, and one without."""
+    def open_session() -> bytes:
+        return subprocess.check_output([servers[0].program, "send", servers[0].clients, "SESSION"]).strip()
+
+    create_cluster("sessions", servers)
+    first, first_unused = open_session(), open_session()
+    for command in IN_SNAPSHOT:
+        send(servers, [first if word == b"first" else word for word in command])
+    time.sleep(1)
+    assert all(glob.glob(f"{s.data}/snapshots/*.snapshot") for s in servers), "no snapshot was taken"
+    second, second_unused = open_session(), open_session()
+    send(servers, [b"EVAL", SCRIPT, b"0", b"\x80entry"])
+    send(servers, [b"ONCE", second, b"1", b"INCR", b"counter"])
+    pathlib.Path(root, "sessions").write_bytes(b"\n".join([first, second, first_unused, second_unused]) + b"\n")
+    subprocess.run([servers[1].program, "backup", servers[1].clients, f"{root}/backup"], check=True)
+    time.sleep(5)  # the servers mark their idle logs
 
 
 def write_directories(kind: str, servers: list[Server], root: str) -> None:
@@ -125,11 +148,14 @@ def write_directories(kind: str, servers: list[Server], root: str) -> None:
         begin_move(servers)
 
 
-def main(program: str, output: str, kind: str = "peers") -> None:
+def main(program: str, output: str, kind: str = "sessions") -> None:
     with tempfile.TemporaryDirectory() as root:
         servers = [Server(program, i, root if kind == "single" else f"{root}/{i}") for i in range(1, SIZES[kind] + 1)]
         try:
-            write_directories(kind, servers, root)
+            if kind == "sessions":
+                write_sessions(servers, root)
+            else:
+                write_directories(kind, servers, root)
         finally:
             for s in servers:
                 s.kill()
