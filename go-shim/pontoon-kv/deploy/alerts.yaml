@@ -83,7 +83,7 @@ groups:
         annotations:
           description: >-
             The current or the average disk write takes a large part of the election timeout.
-      # The second condition is for a server that reports no trigger, such as one before 0.1.9.
+      # The second condition is for a server that reports no trigger.
       - alert: PontoonLargeLog
         expr: >-
           pontoon_raft_log_bytes > 3 * (pontoon_raft_snapshot_trigger_bytes > 0) and pontoon_raft_log_bytes > 50e6
@@ -104,8 +104,7 @@ groups:
         annotations:
           description: >-
             The server has rejected commands, because too many were pending or they could not enter the log in time.
-            Commands that only wait do not count, except up to release 0.1.9. Reduce the writes, or check the
-            disks and the network.
+            Commands that only wait do not count. Reduce the writes, or check the disks and the network.
       - alert: PontoonSnapshotFailed
         expr: increase(pontoon_raft_snapshot_failures_total[30m]) > 0
         annotations:
