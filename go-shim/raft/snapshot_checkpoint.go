@@ -152,6 +152,9 @@ func (d *durableState) replaceMissingFile(fsm FSM, files *snapdir.Dir, stored *S
 		return nil
 	}
 	write, err := fsm.(Saver).Save()
+	if file := fileOf(snapshot.Data); file != nil && file.Size > 0 {
+		write = rejectEmpty(write)
+	}
 	var ref *snapdir.Reference
 	if err == nil {
 		ref, err = files.Write(context.Background(), snapshot.Index, write)

@@ -4,6 +4,8 @@ package raft_test
 
 import (
 	"context"
+	"errors"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -60,6 +62,29 @@ func TestDurableFSMIsNotSavedAtAnIndexThatItHasPassed(t *testing.T) {
 		c.Start(1)
 		c.Leader()
 		c.write(1, 1)
+		c.agree()
+	})
+}
+
+// A follower would restore the empty file as its state.
+func TestMissingSnapshotFileIsNotReplacedByAnEmptyOne(t *testing.T) {
+	runLedgers(t, 1, nil, func(c *ledgers) {
+		c.write(1, 5)
+		_, err := c.Nodes[1].TakeSnapshot(context.Background())
+		c.must(err)
+		c.Crash(1)
+		path, _ := raft.CheckSnapshot(c.Stores[1], c.dirs[1])
+		c.must(os.Remove(path))
+		c.fsms[1].savesNothing = true
+		node, err := c.newNode(raft.Config{ID: 1})
+		if err == nil {
+			node.Close()
+		}
+		if !errors.Is(err, raft.ErrSnapshotFailed) || !strings.Contains(err.Error(), "Save wrote nothing") {
+			c.Fatalf("got %v, want an ErrSnapshotFailed that says what to change", err)
+		}
+		c.fsms[1].savesNothing = false
+		c.Start(1)
 		c.agree()
 	})
 }

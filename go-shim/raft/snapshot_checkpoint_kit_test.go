@@ -32,6 +32,7 @@ type ledger struct {
 	counts        ledgerCounts
 	failures      map[string]error // by method
 	ignoresSync   bool
+	savesNothing  bool
 }
 
 type ledgerCounts struct{ applied, batches, saves, restores int }
@@ -73,6 +74,9 @@ func (l *ledger) Save() (func(io.Writer) error, error) {
 	defer l.mu.Unlock()
 	l.counts.saves++
 	state += strings.Repeat(" ", rand.IntN(1000)) // snapshots need not be canonical
+	if l.savesNothing {
+		state = ""
+	}
 	return func(w io.Writer) error { _, err := io.WriteString(w, state); return err }, l.failures["Save"]
 }
 
