@@ -75,9 +75,8 @@ pub(crate) fn read<F: Folder>(folder: &F, manifest: &Manifest) -> Result<Log<F::
         let promised = segments.peek().map_or(manifest.durable + 1, |after| after.first);
         let what = if !rules::is_complete(log.next, promised) {
             format!(
-                "record {} is missing, but there was a record {}",
-                log.next,
-                promised - 1
+                "record {} is missing or corrupt, although the manifest shows that it was saved",
+                log.next
             )
         } else if log.remains_end > log.end && follows(&bytes, log.end, log.next + 1, home) {
             format!("record {} is corrupt, and a later one is intact", log.next)

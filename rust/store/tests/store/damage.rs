@@ -226,3 +226,16 @@ fn a_corrupt_last_block_is_reported_and_an_intact_log_is_not() {
         "{most_lost} lost, {unreported} unreported"
     );
 }
+
+#[test]
+fn a_missing_last_record_is_named_with_the_evidence() {
+    let (mut files, ..) = small_store(true);
+    let segment = files.get_mut("log-2").expect("it is there");
+    let last = segment.windows(8).rposition(|bytes| bytes == b"PNTNREC2");
+    segment[last.expect("a record")..].fill(0);
+    let error = open(&Disk::with(&files)).err().expect("it is rejected").to_string();
+    assert!(
+        error.contains("record 10 is missing or corrupt, although the manifest shows that it was saved"),
+        "{error}"
+    );
+}
