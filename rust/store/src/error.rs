@@ -37,8 +37,8 @@ pub enum Error {
         /// The operating system's error message.
         error: String,
     },
-    /// The write was rejected, for example because it would lower the stored term or leave a gap in the
-    /// log. Nothing was changed.
+    /// The write was rejected, for example because it would lower the stored term, leave a gap in the
+    /// log, or replace a log that was never loaded. Nothing was changed.
     Refused(String),
     /// The batch is too large to be written as one record. Nothing was changed.
     TooLarge {

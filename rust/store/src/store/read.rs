@@ -202,6 +202,7 @@ impl<F: Folder> Store<F> {
 
     fn load_without_log(&self, group: u64) -> Result<Restored, Error> {
         self.check_alive()?;
+        self.unloaded.remove(group);
         let catalog = self.locator.catalog();
         let Some(group) = catalog.groups.get(&group) else {
             return Ok(Restored::default());

@@ -19,6 +19,7 @@ fn scratch(name: &str) -> PathBuf {
 /// Opens the store, and adds several segments.
 fn grow(directory: &Path) {
     let mut store = Store::open(directory, SMALL).unwrap();
+    store.load(9).unwrap();
     for index in 1..=6 {
         let mut batch = Batch::default();
         batch.persist(9, &entries(1, index, vec![entry(1, vec![1; 3000])]), 0);

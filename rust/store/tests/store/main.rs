@@ -10,6 +10,7 @@ mod descriptors;
 mod failures;
 mod fixtures;
 mod foreign_files;
+mod group_numbers;
 mod identities;
 mod kit;
 mod marks;
