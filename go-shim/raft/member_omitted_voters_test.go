@@ -51,3 +51,29 @@ func testRestartWithoutVoters(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// Config.Join lets a server start without knowing any member.
+func TestJoinInPlaceOfTheVotersStoresNoSnapshot(t *testing.T) {
+	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
+		joins := false
+		c.New = func(config raft.Config) (*raft.Node, error) {
+			if joins {
+				config.Voters, config.Join = nil, true
+			}
+			return raft.New(config, ignoringFSM{}, c.Stores[config.ID], c.Network.Endpoint(config.ID))
+		}
+		c.StartAll()
+		result, err := c.Leader().Propose(c.Context(), []byte("x"))
+		if err != nil {
+			c.Fatal(err)
+		}
+		follower := c.Leader().State().ID%3 + 1
+		joins = true
+		c.Start(follower)
+		node := c.Nodes[follower]
+		c.Until("the command", func() bool { return node.State().AppliedIndex >= result.Index })
+		if err := node.Snapshot(result.Index, []byte("x")); !errors.Is(err, raft.ErrConfig) || node.Err() != nil {
+			c.Errorf("Snapshot returns %v, and the node's error is %v", err, node.Err())
+		}
+	})
+}

@@ -27,11 +27,21 @@ impl ForwardedReads {
         }
     }
 
-    /// Returns the number of a new request for the host's `read`.
-    pub(super) fn begin(&mut self, read: u64) -> u64 {
-        if self.outstanding.len() == OUTSTANDING_MAX {
-            self.outstanding.pop_first();
+    /// Forgets the oldest request if the limit is reached, and returns the host's ID for it.
+    pub(super) fn make_room(&mut self) -> Option<u64> {
+        if self.outstanding.len() < OUTSTANDING_MAX {
+            return None;
         }
+        self.outstanding.pop_first().map(|(_, read)| read)
+    }
+
+    /// Forgets the request for the host's `read`, so that its reply is ignored.
+    pub(super) fn cancel(&mut self, read: u64) {
+        self.outstanding.retain(|_, other| *other != read);
+    }
+
+    /// Returns the number of a new request for the host's `read`. Call `make_room` first.
+    pub(super) fn begin(&mut self, read: u64) -> u64 {
         let number = self.first_number.wrapping_add(self.sent);
         self.outstanding.insert(self.sent, read);
         self.sent += 1;
@@ -51,7 +61,9 @@ mod tests {
     #[test]
     fn only_the_oldest_request_is_forgotten_at_the_limit() {
         let mut reads = ForwardedReads::new(u64::MAX);
-        let numbers: Vec<u64> = (0..=OUTSTANDING_MAX as u64).map(|read| reads.begin(read)).collect();
+        let begin = |read| (reads.make_room(), reads.begin(read));
+        let (forgotten, numbers): (Vec<_>, Vec<_>) = (0..=OUTSTANDING_MAX as u64).map(begin).unzip();
+        assert_eq!(Vec::from_iter(forgotten.into_iter().flatten()), [0]);
         assert_eq!([0, 1].map(|at| reads.finish(numbers[at])), [None, Some(1)]);
     }
 }

@@ -91,6 +91,9 @@ pub enum SnapshotError {
         /// The configured limit in bytes.
         max_bytes: u64,
     },
+    /// The server knows no voters, because [`Config::voters`](crate::Config::voters) is empty and the first
+    /// log entry does not name them. The snapshot would store that empty membership permanently.
+    NoVoters,
 }
 
 impl fmt::Display for SnapshotError {
@@ -106,6 +109,10 @@ impl fmt::Display for SnapshotError {
             SnapshotError::TooLarge { bytes, max_bytes } => {
                 write!(f, "a snapshot of {bytes} bytes is too large: the limit is {max_bytes}")
             }
+            SnapshotError::NoVoters => f.write_str(
+                "a snapshot needs the membership, but this server knows no voters: restart it with the voters that \
+                 the cluster began with",
+            ),
         }
     }
 }

@@ -48,6 +48,35 @@ fn rule_105_a_duplicated_reply_completes_no_second_read() {
     assert_eq!(results(&mut trio, follower, &first), []);
 }
 
+#[test]
+fn rule_105_a_read_replaces_a_forwarded_one_with_its_id() {
+    let (mut trio, [leader, follower, _]) = Trio::new(0);
+    let late = read(&mut trio, follower);
+    trio.propose();
+    let reply = read(&mut trio, follower);
+    assert_eq!(results(&mut trio, follower, &late), []);
+    let index = Some(trio.commit(leader));
+    assert_eq!(results(&mut trio, follower, &reply), [ReadState { read: 1, index }]);
+}
+
+#[test]
+fn rule_105_a_read_replaces_the_leaders_reads_and_results_with_its_id() {
+    let (mut trio, [leader, ..]) = Trio::new(0);
+    let start = |trio: &mut Trio, reads: &[u64]| {
+        let now_ms = trio.now_ms;
+        reads.iter().for_each(|read| trio.raft(leader).read(now_ms, *read));
+    };
+    start(&mut trio, &[1, 9]);
+    trio.run(100);
+    let old = Some(trio.commit(leader));
+    trio.propose();
+    let new = Some(trio.commit(leader));
+    start(&mut trio, &[1, 1, 2, 2]); // the first starts a round, and the others wait for the next
+    trio.run(100);
+    let expected = [(9, old), (1, new), (2, new)].map(|(read, index)| ReadState { read, index });
+    assert_eq!(trio.raft(leader).take_reads(), expected);
+}
+
 fn start_with(trio: &Trio, at: usize, voters: &[NodeId]) -> Result<Raft, String> {
     let config = Config {
         voters: voters.to_vec(),
@@ -78,6 +107,23 @@ fn rule_106_a_changed_cluster_restarts_with_its_initial_voters() {
     let restarted = start_with(&trio, leader, &[leader as NodeId + 1]).unwrap();
     assert_eq!(members.voters.len(), 2);
     assert_eq!(*restarted.members(), members, "the snapshot decides");
+}
+
+#[test]
+fn rule_106_a_server_without_its_initial_voters_takes_no_snapshot() {
+    let (mut trio, [_, follower, _]) = Trio::new(0);
+    trio.servers[follower] = Some(start_with(&trio, follower, &[]).unwrap());
+    trio.propose();
+    let (now_ms, index) = (trio.now_ms, trio.commit(follower));
+    while trio.raft(follower).next_apply(usize::MAX).is_some() {}
+    let error = trio.raft(follower).snapshot(now_ms, index, "state".into()).unwrap_err();
+    assert!(
+        error.to_string().contains("the voters that the cluster began with"),
+        "{error}"
+    );
+    trio.run(100);
+    restart(&mut trio, follower);
+    assert_eq!(trio.raft(follower).members().voters, [1, 2, 3]);
 }
 
 #[test]

@@ -153,7 +153,8 @@ pub unsafe extern "C" fn pontoon_start(
 ///
 /// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE (the limit is
 /// 1.5 GiB, or PONTOON_COMMAND_BYTES_MAX with PontoonConfig.snapshots_by_reference), OUT_OF_RANGE
-/// (the entry at `index` is in the previous snapshot, or pontoon_apply has not returned it yet).
+/// (the entry at `index` is in the previous snapshot, or pontoon_apply has not returned it yet),
+/// CONFIG (PontoonConfig.voters is empty, although the cluster began with such a list).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_snapshot(
@@ -175,6 +176,7 @@ pub unsafe extern "C" fn pontoon_snapshot(
             .snapshot(now_ms, index, Bytes::from(data))
             .map_err(|error| match error {
                 SnapshotError::OutOfRange { .. } => Failure::OutOfRange(error.to_string()),
+                SnapshotError::NoVoters => Failure::Config(error.to_string()),
                 SnapshotError::TooLarge { bytes, max_bytes } => Failure::TooLarge {
                     what: "the snapshot",
                     len: bytes as usize,

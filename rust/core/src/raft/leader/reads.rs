@@ -24,9 +24,9 @@ impl Raft {
     /// it is the log index that the state machine must reach before it serves the read. A lost message
     /// can leave the read without a result, so retry after an election timeout.
     ///
-    /// The caller chooses an ID for the request, and passes it as the argument `read`. Do not give it to
-    /// another read while its result is outstanding. A follower keeps at most 65,536 reads outstanding, and
-    /// then drops the oldest.
+    /// The caller chooses an ID for the request, and passes it as the argument `read`. If an earlier read
+    /// has that ID and its result was not taken yet, the new read replaces it, so only one result arrives.
+    /// A follower keeps at most 65,536 reads outstanding, and then drops the oldest.
     ///
     /// ```
     /// # use pontoon_core::{Config, Raft, ReadState, Restored};
@@ -46,10 +46,16 @@ impl Raft {
     /// ```
     pub fn read(&mut self, now_ms: u64, read: u64) {
         self.begin_input(now_ms, self.config.id);
+        if !self.outstanding_reads.insert(read) {
+            self.cancel_read(read);
+        }
         match self.leader() {
             Some(leader) if leader != self.config.id => {
                 let seq = self.next_seq();
                 let term = self.hard_state.term;
+                if let Some(dropped) = self.forwarded_reads.make_room() {
+                    self.outstanding_reads.remove(&dropped);
+                }
                 let read = self.forwarded_reads.begin(read);
                 self.send(leader, seq, Message::ReadIndex(ReadIndex { term, read }));
             }
@@ -57,9 +63,21 @@ impl Raft {
         }
     }
 
+    /// Drops the host's outstanding read with this ID. Its index may be too old for a later read (rule 105).
+    fn cancel_read(&mut self, read: u64) {
+        self.read_states.retain(|state| state.read != read);
+        self.forwarded_reads.cancel(read);
+        if let RoleState::Leader(leader) = &mut self.role {
+            leader.reads.cancel_local(read);
+        }
+    }
+
     /// The results of [`read`](Raft::read) since the last call.
     #[must_use = "each result is returned only once"]
     pub fn take_reads(&mut self) -> Vec<ReadState> {
+        for state in &self.read_states {
+            self.outstanding_reads.remove(&state.read);
+        }
         std::mem::take(&mut self.read_states)
     }
 
