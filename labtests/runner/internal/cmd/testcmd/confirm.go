@@ -139,7 +139,8 @@ func (c *Confirmation) goTest(ctx context.Context, record *passes.GoTestRecord) 
 		view.AddToLog(s.vetReport)
 		record.Log = view.Fail(c.newKeeper(), filepath.Base(c.tree.Dir), record.Repeat)
 		if view.Failed != nil {
-			fmt.Fprintln(c.results(), "    labrun: each test has passed in a process of its own; look for state that tests share, and for code that depends on timing")
+			fmt.Fprintln(c.results(), "    labrun: each test has passed in a process of its own; "+
+				"look for state that tests share, and for code that depends on timing")
 		}
 		record.Failed, err = view.Failed, cli.ErrFailed
 	}
