@@ -18,7 +18,10 @@ import (
 func (b *builder) canMove(impl *implementation) bool {
 	isUnfetched := gotool.Unfetched(impl.output) != ""
 	lacksLibrary := impl.plugin != nil && impl.raft == impl.Name // cargo has not built it
-	return b.mayMove && impl.tree == b.tree && !impl.isUsers && !isUnfetched && !lacksLibrary
+	if isUnfetched || lacksLibrary {
+		return false
+	}
+	return b.mayMove && impl.tree == b.tree && !impl.isUsers
 }
 
 // moveToBundledLab places an implementation in the bundled lab, and records why.
