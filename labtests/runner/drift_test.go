@@ -71,8 +71,9 @@ func TestInstrumentThatDoesNotFitIsSwitchedOffAlone(t *testing.T) {
 			textbookRaft(t, 2026, filepath.Join(dir, "src", "raft1"))
 			return fixture.Drift{Texts: texts}.Apply(dir)
 		})
-		code, out, words := l.run(nil, "-virtual", "-impl", "own", "3A")
-		if code != 0 || strings.Count(words, "\n") != 2 || !strings.Contains(words, line) {
+		code, out, words := l.run(nil, "-impl", "own", "3A")
+		notices, _, _ := strings.Cut(words, "labrun: running 1 test of raft1 with plain go test")
+		if code != 0 || strings.Count(notices, "\n") != 2 || !strings.Contains(words, line) {
 			t.Errorf("%s: exit code %d\n%s%s", line, code, out, words)
 		}
 	}

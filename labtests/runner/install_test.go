@@ -58,7 +58,7 @@ func TestInstalledProgram(t *testing.T) {
 		passed    int
 		said      string
 	}{
-		{l.dir, "test 2A", onlyGo, 0, 1, "labrun: testing the checkout's own Raft in src/raft (2023 lab, virtual time)\n"},
+		{l.dir, "test 2A", onlyGo, 0, 2, "labrun: testing the checkout's own Raft in src/raft (2023 lab, virtual time)\n"},
 		{raft, "test 2D -impl pontoon -count 1", noCargo, 0, 1, "labrun: testing Pontoon in " + raft + " ("},
 		{kvraft, "test 3A -impl pontoon", noCargo, 0, 1, "labrun: testing Pontoon in " + kvraft + " ("},
 		{kvraft, "test -run NoSuchTest", onlyGo, cli.ExitUsage, 0, "package kvraft has TestSmokeBasic3A"},
