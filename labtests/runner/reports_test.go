@@ -137,7 +137,7 @@ func TestRaftBugsAreTracedBackwards(t *testing.T) {
 			appends, "	go func() {", "if len(args.Entries) == 0 { args.Entries = []Entry{{Term: -1}} }\ngo func() {",
 			appends, "	if prev < rf.base { //", "if len(entries) == 1 && entries[0].Term < 0 { entries = nil }\nif prev < rf.base { //",
 			appends, "	if reply.Success {", "if len(args.Entries) == 1 && args.Entries[0].Term < 0 { args.Entries = nil }\nif reply.Success {"},
-			"2B -strict", []string{`PASS ok \S+ [\d.]+s$`}, false},
+			"2B -strict", []string{`PASS ok \S+ [\d.]+s \[go test has not run\]$`}, false},
 		{"Start returns the skeleton's term", 2023, []string{raft, start, "return rf.lastIndex(), -1, true"},
 			"-run ConcurrentStarts", []string{`Start returned term -1`}, false},
 		{"a handler keeps the lock", 2023, []string{appends, "	defer rf.mu.Unlock()\n	if !rf.heardLeader", "if args.Term > 1 {\nreturn\n}\ndefer rf.mu.Unlock()\nif !rf.heardLeader"},

@@ -62,7 +62,8 @@ func TestPackageMayShadowAnyName(t *testing.T) {
 			traces := t.TempDir()
 			code, out, words := l.run(noTools(t), clock, "-impl", "own", "-part", "2A", "-trace", traces)
 			kept, _ := filepath.Glob(filepath.Join(traces, "*.trace"))
-			if code != 0 || len(kept) == 0 || strings.Count(words, "\n") != 1 {
+			notices, _, _ := strings.Cut(words, "labrun: running 1 test of raft") // the final go test
+			if code != 0 || len(kept) == 0 || strings.Count(notices, "\n") != 1 {
 				t.Errorf("%d %s: exit code %d, %d traces\n%s%s", year, clock, code, len(kept), out, words)
 			}
 		}
