@@ -13,13 +13,14 @@ use pontoon_sim::{report, run_seeds};
 
 /// Where the hunt begins for the mutants that few seeds detect. This only saves time, because the
 /// other seeds are tried next. `pontoon-sim --mutants` prints the current ones.
-const FIRST_SEEDS: [(&str, u64); 19] = [
+const FIRST_SEEDS: [(&str, u64); 20] = [
     ("lease-ignores-ticks", 755),
     ("snapshots-first-entry", 487),
     ("resumes-cancelled-transfer", 386),
     ("discard-matching-log", 385),
     ("tells-too-late", 317),
     ("lease-outlives-members", 298),
+    ("keeps-replaced-read", 220),
     ("rejected-with-leader", 207),
     ("no-slow-start", 173),
     ("leaves-at-once", 172),

@@ -137,6 +137,14 @@ impl Cluster {
         self.loop_round(scenario, at);
     }
 
+    /// The host gives the number of an outstanding read to the next one (rule 105).
+    pub(crate) fn reuse_read(&mut self, at: usize, read: u64) {
+        self.trace
+            .say(|| format!("FAULT {} reuses the ID of read {read}", name(at)));
+        self.oracle.reads.ask_again(read, self.oracle.committed_index());
+        self.servers[at].watch.forget_read(read);
+    }
+
     /// Hands the core's answers to reads to whoever waits for them.
     pub(super) fn take_reads(&mut self, scenario: &mut Scenario, at: usize) {
         let Some(raft) = self.servers[at].raft.as_mut().filter(|raft| raft.has_reads()) else {

@@ -198,6 +198,10 @@ impl Watch {
         reads::check_confirmed(at, answer.read, holds)
     }
 
+    pub(super) fn forget_read(&mut self, read: u64) {
+        self.reads.retain(|(other, _)| *other != read);
+    }
+
     pub(super) fn unanswered_read(&self) -> Option<u64> {
         self.reads.first().map(|(read, _)| *read)
     }

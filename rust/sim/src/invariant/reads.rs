@@ -24,10 +24,15 @@ pub(crate) struct Reads {
 }
 
 impl Reads {
-    /// A read begins. Returns its number, which is never used again.
+    /// A read begins. Returns a new number for it.
     pub(crate) fn ask(&mut self, committed: Index) -> u64 {
         self.committed.push(committed);
         self.committed.len() as u64
+    }
+
+    /// A read begins with the number of an abandoned one, and replaces it (rule 105).
+    pub(crate) fn ask_again(&mut self, read: u64, committed: Index) {
+        self.committed[read as usize - 1] = committed;
     }
 
     /// A server's core answers.

@@ -117,7 +117,13 @@ impl Scenario {
     /// The client reads through server `at`, without an entry.
     fn client_reads(&mut self, cluster: &mut Cluster, client: usize, operation: usize, at: usize) {
         self.clients[client].submitted = true;
-        let read = cluster.oracle.read_begins();
+        let read = match self.take_abandoned_read(at) {
+            Some(read) => {
+                cluster.reuse_read(at, read);
+                read
+            }
+            None => cluster.oracle.read_begins(),
+        };
         self.services[at].readers.push(Reader {
             read,
             index: None,
@@ -125,6 +131,14 @@ impl Scenario {
             operation,
         });
         cluster.read(self, at, read);
+    }
+
+    /// Forgets a read that has no result and whose client has given up, and returns its number.
+    fn take_abandoned_read(&mut self, at: usize) -> Option<u64> {
+        let is_abandoned =
+            |reader: &Reader| reader.index.is_none() && !self.is_under_way(reader.client, reader.operation);
+        let found = self.services[at].readers.iter().position(is_abandoned)?;
+        Some(self.services[at].readers.swap_remove(found).read)
     }
 
     /// The core of server `at` says what has to be applied before the read.

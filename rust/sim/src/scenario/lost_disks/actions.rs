@@ -115,6 +115,15 @@ impl Run<'_> {
         }
     }
 
+    /// Restarts a server on an earlier copy of its disk, which must not count until it is admitted.
+    pub(super) fn roll_back(&mut self, at: usize, copy: Contents) {
+        self.scenario.crash_for(self.cluster, at, 0);
+        self.cluster.trace.storage_fault(at, "is rolled back during a change");
+        self.cluster.servers[at].identity.has_lost_entries = true;
+        self.cluster.mount(at, copy, false);
+        self.scenario.boot(self.cluster, at);
+    }
+
     /// Returns the time at which the server resumes.
     pub(super) fn pause(&mut self, at: usize, timeouts: u64) -> u64 {
         let until_us = self.cluster.now_us + timeouts * self.timeout_us();

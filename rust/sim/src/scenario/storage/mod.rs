@@ -6,7 +6,8 @@ mod endings;
 mod outsiders;
 mod upgrade;
 
-use pontoon_core::{Index, NodeId, Role, Term};
+use pontoon_core::{Bytes, Index, NodeId, Raft, Role, Term};
+use pontoon_testhost::apply;
 
 use super::Scenario;
 use crate::cluster::{Cluster, Contents, IDENTITY};
@@ -162,14 +163,21 @@ impl Scenario {
         cluster.mount(at, disk, counts);
     }
 
-    /// A server that has the cluster's ID, and no snapshot, must not start with other initial voters (rule 106).
+    /// A server that has the cluster's ID, and no snapshot, must not start with other initial voters. If it starts
+    /// with none, it must not store that membership (rule 106).
     fn change_voters(&mut self, cluster: &mut Cluster, at: usize) {
         let (disk, mut config) = (cluster.servers[at].disk.contents(), self.plan.setup.config(at, 0));
         if cluster.servers[at].identity.stored.has_cluster_id && disk.base() == 0 && !config.voters.is_empty() {
             config.voters.push(99);
-            let started = disk.start(config, Some(1), 0);
+            let started = disk.start(config.clone(), Some(1), 0);
+            config.voters.clear();
+            let is_forgotten = disk.start(config, Some(1), 0).is_ok_and(snapshots_without_voters);
             cluster.trace.storage_fault(at, "is given other voters");
             cluster.check(IDENTITY.require(started.is_err(), || format!("{} starts with other voters", name(at))));
+            cluster.trace.storage_fault(at, "is given no voters");
+            cluster.check(IDENTITY.require(!is_forgotten, || {
+                format!("{} stores a snapshot without voters", name(at))
+            }));
         }
     }
 
@@ -222,6 +230,13 @@ impl Scenario {
         }
         cluster.violation.is_none()
     }
+}
+
+/// Whether a server accepts a snapshot of its committed entries although it knows no voters.
+fn snapshots_without_voters(mut raft: Raft) -> bool {
+    apply(&mut raft, 0, true);
+    let taken = raft.snapshot(0, raft.status().delivered_index, Bytes::default());
+    taken.is_ok() && raft.status().snapshot_index > 0 && raft.members().voters.is_empty()
 }
 
 /// Whether a server has stored the cluster's ID and a record of the storage of `other`.
