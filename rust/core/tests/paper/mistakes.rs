@@ -1,6 +1,6 @@
 //! Ordinary mistakes of a host, which must not give a wrong result (rules 105 and 106).
 
-use pontoon_core::{Config, Envelope, Message, NodeId, Outgoing, Raft, ReadState, Restored, Standing};
+use pontoon_core::{Config, Envelope, Membership, Message, NodeId, Outgoing, Raft, ReadState, Restored, Standing};
 
 use crate::kit::trio::{Trio, config};
 
@@ -124,6 +124,34 @@ fn rule_106_a_server_without_its_initial_voters_takes_no_snapshot() {
     trio.run(100);
     restart(&mut trio, follower);
     assert_eq!(trio.raft(follower).members().voters, [1, 2, 3]);
+}
+
+#[test]
+fn rule_106_a_server_without_its_initial_voters_is_not_recovered() {
+    let (mut trio, [_, follower, _]) = Trio::new(0);
+    trio.applies = true;
+    trio.change(&[(follower, Standing::Learner)]);
+    trio.change(&[(follower, Standing::Voter)]);
+    let mut raft = start_with(&trio, follower, &[]).unwrap();
+    let error = raft.recover(0, 77).unwrap_err();
+    assert!(
+        error.to_string().contains("does not name the initial members"),
+        "{error}"
+    );
+}
+
+/// Refusing would protect nothing, and the log would grow without limit.
+#[test]
+fn rule_106_a_snapshot_that_has_no_voters_is_replaced_by_a_later_one() {
+    let (mut trio, [_, follower, _]) = Trio::new(0);
+    trio.applies = true;
+    trio.propose();
+    trio.snapshot(follower);
+    trio.disks[follower].0.snapshot.as_mut().unwrap().members = Some(Membership::default().into());
+    restart(&mut trio, follower);
+    trio.propose();
+    let (now_ms, index) = (trio.now_ms, trio.commit(follower));
+    assert_eq!(trio.raft(follower).snapshot(now_ms, index, "state".into()), Ok(()));
 }
 
 #[test]

@@ -118,7 +118,9 @@ impl Run<'_> {
     /// Restarts a server on an earlier copy of its disk, which must not count until it is admitted.
     pub(super) fn roll_back(&mut self, at: usize, copy: Contents) {
         self.scenario.crash_for(self.cluster, at, 0);
-        self.cluster.trace.storage_fault(at, "is rolled back during a change");
+        self.cluster
+            .trace
+            .storage_fault(at, "is rolled back as one of two voters");
         self.cluster.servers[at].identity.has_lost_entries = true;
         self.cluster.mount(at, copy, false);
         self.scenario.boot(self.cluster, at);
