@@ -47,7 +47,7 @@ func TestCorruptFramesAreNeverDelivered(t *testing.T) {
 				l.alter = func(toServer bool, b []byte) {
 					if toServer == hitsRequest && l.dials.Load() == 1 && bytes.HasSuffix(b, request) {
 						burst := b[len(b)-back:]
-						binary.LittleEndian.PutUint32(burst, binary.LittleEndian.Uint32(burst)^(random.Uint32()|flagChecksum))
+						binary.LittleEndian.PutUint32(burst, binary.LittleEndian.Uint32(burst)^(random.Uint32()|2))
 					}
 				}
 				one := linkedPair(t, l, func(got []byte) ([]byte, error) {
@@ -72,7 +72,7 @@ func TestCorruptFramesAreNeverDelivered(t *testing.T) {
 func TestFrameHeaderKeepsItsEncoding(t *testing.T) {
 	var header [frameHeader]byte
 	(&frame{number: 7, group: 3, body: []byte("hi")}).encodeHeader(&header)
-	if got := hex.EncodeToString(header[:]); got != "0200000007000000432c52dc03000000000000000e" {
+	if got := hex.EncodeToString(header[:]); got != "02000000070000004e7e3d9303000000000000000c" {
 		t.Errorf("the header is %s", got)
 	}
 }
@@ -94,7 +94,7 @@ func TestRequestIDsWrapAroundOnASlowLink(t *testing.T) {
 func uncheckedFrames() map[string][]byte {
 	body, plain := []byte("hi"), [frameHeader]byte{0: 2, 4: 1, 12: 1}
 	summed := plain
-	summed[20] = flagChecksum
+	summed[20] = 2
 	binary.LittleEndian.PutUint32(summed[8:], checksum(&summed, body))
 	return map[string][]byte{"no checksum": append(plain[:], body...), "only a checksum": append(summed[:], body...)}
 }
@@ -111,7 +111,7 @@ func TestRequestWithoutChecksIsRejectedAndLogged(t *testing.T) {
 			defer conn.Close()
 			must(conn.Write(append(greeting{purpose: forRequests, from: 1, to: 2}.encode(), request...)))
 			must(io.ReadAll(conn)) // the server closes the connection
-			if logs.count("a release before 0.1.8: upgrade it") != 1 {
+			if logs.count("a release before 0.2.0: stop all servers") != 1 {
 				t.Errorf("%s: the log does not name the cause", name)
 			}
 		})
@@ -134,7 +134,7 @@ func TestReplyWithoutChecksIsRejectedAndLogged(t *testing.T) {
 			if got := <-sendTo2(one, []byte("hi")); !errors.Is(got.err, errOldRelease) {
 				t.Errorf("%s: got %q, %v", name, got.reply, got.err)
 			}
-			if logs.count("a release before 0.1.8: upgrade it") != 1 {
+			if logs.count("a release before 0.2.0: stop all servers") != 1 {
 				t.Errorf("%s: the log does not name the cause", name)
 			}
 		})

@@ -141,7 +141,7 @@ func (l *line) connect() {
 
 // run makes the connection and uses it until it breaks. The context covers only the dial.
 func (l *line) run(ctx context.Context, frames <-chan frame) {
-	conn, err := l.transport.dial(ctx, l.to, l.transport.detourTo(l.to), greeting{purpose: forRequests, name: checksumOffer})
+	conn, err := l.transport.dial(ctx, l.to, l.transport.detourTo(l.to), greeting{purpose: forRequests})
 	if err == nil {
 		err = l.use(conn, frames)
 	}
