@@ -73,11 +73,7 @@ fn every_rule_that_is_cited_is_in_the_list() {
     let list = fs::read_to_string(root().join("rust/core/RULES.md")).expect("the list");
     let number = |line: &str| line.strip_prefix("| ")?.split(' ').next()?.parse::<u32>().ok();
     let listed: Vec<u32> = list.lines().filter_map(number).collect();
-    assert_eq!(
-        listed,
-        Vec::from_iter(1..=listed.len() as u32),
-        "the numbers have no gap"
-    );
+    assert!(listed.is_sorted_by(|a, b| a < b), "the numbers rise");
     let mut files = Vec::new();
     for folder in ["rust/core", "rust/ffi", "rust/sim", "go-shim"] {
         sources(&root().join(folder), &mut files);

@@ -65,8 +65,8 @@ fn the_labelled_format_stays_readable() {
         (1, 2, &append(Vec::new()).message)
     );
     assert!(matches!(envelope.label, Label::Present(_)));
-    // Today's encoding adds the commit index and one unconfirmed server, as three records.
-    assert_eq!(encoded(&envelope).len(), LABELLED.len() + 3 * 25);
+    // Today's encoding adds the commit index, as one record.
+    assert_eq!(encoded(&envelope).len(), LABELLED.len() + 25);
     assert_eq!(decode_message(&encoded(&envelope)).unwrap(), envelope);
     for len in 0..LABELLED.len() {
         assert!(

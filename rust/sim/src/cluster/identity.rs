@@ -135,20 +135,6 @@ impl Cluster {
         Some(is_accepted)
     }
 
-    /// Checks the label of a request that a leader has just made. With an even number of voters it must list
-    /// the unconfirmed servers, each of which follows a number whose bits are all set (rule 96).
-    pub(super) fn check_unconfirmed_list(&self, at: usize, label: &Label) -> Checked {
-        let (Label::Present(credentials), Some(raft)) = (label, &self.servers[at].raft) else {
-            return Ok(());
-        };
-        let mut bytes = Vec::new();
-        credentials.encode(&mut bytes);
-        let has_list = bytes.windows(8).any(|number| number == [0xff; 8]);
-        PROPERTY.require(has_list || raft.members().voters.len() % 2 == 1, || {
-            format!("{} lists no server as unconfirmed", name(at))
-        })
-    }
-
     /// Checks the identity after a step, if it may have changed.
     pub(super) fn check_identity(&mut self, at: usize) -> Checked {
         let server = &self.servers[at];

@@ -30,7 +30,6 @@ impl Cluster {
             return self.check(Err(violation));
         }
         let storage_id = server.identity.is_enabled.then(|| spread(mix(config.seed, config.id)));
-        self.oracle.set_identity(at, storage_id.is_some());
         let mut raft = server.start_core(config, storage_id, scenario.log_cache_bytes(), now_ms);
         raft.set_log_tail_bytes(tail_bytes);
         raft.set_max_inflight_bytes(inflight_bytes);

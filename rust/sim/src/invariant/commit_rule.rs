@@ -40,15 +40,3 @@ pub(crate) fn check(
         )
     })
 }
-
-/// A leader with an identity also needs a quorum of `next`, the voters after a change that it may not have
-/// applied yet (rule 95).
-pub(crate) fn check_new_voters(server: usize, index: Index, holders: u32, next: Seats) -> Checked {
-    PROPERTY.require(next.outgoing != 0 || next.is_quorum(holders), || {
-        format!(
-            "{} commits index {index}, which is durable on [{}] of {next}",
-            name(server),
-            names(holders)
-        )
-    })
-}

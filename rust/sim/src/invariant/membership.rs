@@ -40,7 +40,7 @@ impl Memberships {
         &self.known
     }
 
-    pub(super) fn is_change(&self, index: Index, link: Link) -> bool {
+    fn is_change(&self, index: Index, link: Link) -> bool {
         self.written
             .iter()
             .any(|known| known.link == link && known.index == index)

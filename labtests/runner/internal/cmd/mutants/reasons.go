@@ -98,8 +98,6 @@ var reasons = map[string]map[string]string{"lab": {
 	"any-cluster":                 noIdentity,
 	"wiped-server-votes":          noIdentity,
 	"wiped-server-commits":        noIdentity,
-	"old-voters-commit":           noIdentity,
-	"omits-unconfirmed":           noIdentity,
 	"spares-one-of-two":           noIdentity,
 	"repeats-read-numbers":        noService,
 	"keeps-replaced-read":         noService,
