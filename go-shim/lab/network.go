@@ -18,6 +18,8 @@ type network struct {
 }
 
 // Send starts a goroutine for each request, because the labs may delay a call for seconds.
+//
+// Rule 56: An RPC that takes seconds to fail does not delay other RPCs.
 func (n *network) Send(to uint64, request []byte, done func([]byte, error)) {
 	go func() {
 		stack.Grow()

@@ -59,6 +59,9 @@ func (s *sessions) record(client, serial uint64, answer []byte) {
 
 // look tells what is to be done with a command: execute it, or give this
 // answer or error.
+//
+// Rule 53: Client sessions are part of the state machine and of its snapshots. Each session keeps the result of
+// the client's latest command.
 func (s *sessions) look(client, serial uint64) (execute bool, answer []byte, err error) {
 	entry := s.get(client)
 	switch {

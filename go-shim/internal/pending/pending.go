@@ -128,6 +128,9 @@ func (cs *Calls) Wait(ctx context.Context, c *Call) (value any, err error) {
 
 // Applied settles the call at index after an entry of this term was applied there. The call fails
 // with superseded if its entry was of another term.
+//
+// Rule 54: A call is matched with its entry by both index and term. It therefore never gets another command's
+// result after a change of leader.
 func (cs *Calls) Applied(index, term uint64, value any, superseded error) {
 	if cs.count.Load() == 0 {
 		return

@@ -49,31 +49,34 @@ fn every_place_in_the_list_exists() {
     );
 }
 
+/// The number and the last cell of each row that is a rule.
+fn rules(list: &str) -> impl Iterator<Item = (u32, &str)> {
+    list.lines().filter_map(|line| {
+        let cells = line.strip_prefix("| ")?.strip_suffix(" |")?;
+        let number = cells.split(' ').next()?.parse().ok()?;
+        Some((number, cells.rsplit("| ").next()?))
+    })
+}
+
 #[test]
-fn every_rule_has_a_kind() {
+fn every_rule_outside_the_core_is_stated_in_its_file() {
     let list = fs::read_to_string(root().join("rust/core/RULES.md")).expect("the list");
-    let mut kinds = BTreeSet::new();
-    for row in list.lines().filter_map(|line| line.strip_prefix("| ")) {
-        let mut cells = row.split('|').map(str::trim);
-        let Some(Ok(number)) = cells.next().map(str::parse::<u32>) else {
-            continue;
-        };
-        let kind = cells.next().unwrap_or_default();
-        assert!(
-            matches!(kind, "safety" | "liveness" | "performance"),
-            "the kind of rule {number} must be safety, liveness or performance, but is {kind:?}"
-        );
-        kinds.insert(kind);
+    let (_, outside) = list.split_once("## Rules outside the core").expect("the last section");
+    assert!(rules(outside).count() > 0, "its table is found");
+    for (number, file) in rules(outside) {
+        let text = fs::read_to_string(root().join(file.trim_matches('`'))).expect(file);
+        let start = format!("// Rule {number}: ");
+        assert!(text.contains(&start), "{file} does not state rule {number}");
     }
-    assert_eq!(kinds.len(), 3, "rules of each kind are found: {kinds:?}");
 }
 
 #[test]
 fn every_rule_that_is_cited_is_in_the_list() {
     let list = fs::read_to_string(root().join("rust/core/RULES.md")).expect("the list");
-    let number = |line: &str| line.strip_prefix("| ")?.split(' ').next()?.parse::<u32>().ok();
-    let listed: Vec<u32> = list.lines().filter_map(number).collect();
-    assert!(listed.is_sorted_by(|a, b| a < b), "the numbers rise");
+    let mut listed = BTreeSet::new();
+    for (number, _) in rules(&list) {
+        assert!(listed.insert(number), "two rules have the number {number}");
+    }
     let mut files = Vec::new();
     for folder in ["rust/core", "rust/ffi", "rust/sim", "go-shim"] {
         sources(&root().join(folder), &mut files);

@@ -62,6 +62,8 @@ pub(crate) fn with_cell(handle: PontoonNode, f: impl FnOnce(&Cell) -> Result<(),
 }
 
 /// Runs `f` on a node that is neither killed nor dead.
+///
+/// Rule 60: Assertions stay enabled in release builds. A node stops if one of its invariants is violated.
 pub(crate) fn with_node(handle: PontoonNode, f: impl FnOnce(&mut Node) -> Result<(), Failure>) -> PontoonStatus {
     with_cell(handle, |cell| cell.enter(Allow::Live, f))
 }

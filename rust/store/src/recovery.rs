@@ -42,6 +42,8 @@ pub(crate) fn evict<'a>(folder: &impl Folder, segments: impl IntoIterator<Item =
 }
 
 /// Reads all records, and refuses what is damaged. Changes nothing.
+///
+/// Rule 8: Only an unfinished write at the end of the log may be discarded. Corruption before the end is an error.
 pub(crate) fn read<F: Folder>(folder: &F, manifest: &Manifest) -> Result<Log<F::File>, Error> {
     let mut log = Log {
         groups: BTreeMap::new(),
