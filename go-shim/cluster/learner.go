@@ -12,8 +12,6 @@ import (
 var (
 	errInitOnLearner = fmt.Errorf("%w: this server has the learner option, so it cannot create a cluster: "+
 		"run init on a server without that option, and this one then joins", raft.ErrConfig)
-	errLeaderLacksLearners = errors.New("the leader runs a release that is too old to add a server with the learner option: " +
-		"upgrade the voters, and this server then joins")
 	errPromotedLearner = errors.New("this server was made a voter, so it will not start again with the learner option: " +
 		"remove that option, or " + demotionAdvice)
 )

@@ -4,12 +4,8 @@ package cluster_test
 
 import (
 	"bytes"
-	"encoding/json"
-	"io"
 	"log/slog"
-	"os"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -165,39 +161,6 @@ func TestReplicaAddedByAddServerIsPromotedOnlyByTheOperator(t *testing.T) {
 		s.crash("x")
 		if strings.Count(log.String(), "was made a voter") != 1 {
 			s.Errorf("want one warning in:\n%s", &log)
-		}
-	})
-}
-
-// olderLeader replies as a leader of release 0.1.8 on host a does, and counts the joins that it would see.
-type olderLeader struct{ joins atomic.Int64 }
-
-func (*olderLeader) OpenSnapshot(string, int64) (io.ReadCloser, error) { return nil, os.ErrNotExist }
-
-func (l *olderLeader) Handle(encoded []byte) ([]byte, error) {
-	var request struct{ Join uint64 }
-	err := json.Unmarshal(encoded, &request)
-	if request.Join != 0 {
-		l.joins.Add(1)
-	}
-	return []byte(`{"ID":1,"Cluster":7,"Address":"a:7001","Leader":"a:7001"}`), err
-}
-
-func TestReplicaWaitsUnderAnOlderLeader(t *testing.T) {
-	run(t, "a", func(s *site) {
-		listener, err := s.network.Listen(address("a"))
-		s.must(err)
-		tcp, err := transport.Listen(transport.Options{ID: 1, Host: "a", Address: address("a"), Listener: listener, InsecurePlainText: true})
-		s.must(err)
-		defer tcp.Close()
-		leader := &olderLeader{}
-		tcp.Group(0).Serve(leader)
-		s.setLearners("x")
-		s.start("x")
-		time.Sleep(10 * time.Second)
-		s.is(s.servers["x"].Health(), raft.ErrNotAdmitted, "upgrade the voters")
-		if leader.joins.Load() > 0 {
-			s.Error("the replica has asked for a vote")
 		}
 	})
 }
