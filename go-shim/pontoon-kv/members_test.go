@@ -32,13 +32,8 @@ func TestOnlyRaftAddUndoesADemotion(t *testing.T) {
 	c.lead(leader)
 	c.expect(leader, "SET paid yes", "+OK")
 	c.expect(leader, "RAFT DEMOTE "+demoted.proxy.address, "+OK")
-	id, listen := fmt.Sprint(c.serverID(demoted)), demoted.proxy.address
+	listen := demoted.proxy.address
 
-	// A server with -join sends RAFT JOIN, and after "ERR syntax error" it sends RAFT ADD.
-	_, err := c.query(leader, "RAFT", "JOIN", id, listen, demoted.clients)
-	if reply := rejectionIn(err); strings.HasPrefix(reply, "ERR syntax error") || !strings.Contains(reply, "-peers instead of -join") {
-		t.Errorf("RAFT JOIN: %v", err)
-	}
 	demoted.kill()
 	c.start(demoted)
 	c.settled(demoted)

@@ -55,12 +55,7 @@ func (s *server) openSessions(count int) (names []reply, err error) {
 func (d *database) hasSession(once [][]byte) bool {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	last, isKnown := d.once.Peek(string(once[1]))
-	if bytes.HasPrefix(once[1], []byte(sessionPrefix)) {
-		return isKnown
-	}
-	request, isNumber := parseInteger(once[2])
-	return isKnown && isNumber && request <= last.request // a chosen name only gets its remembered reply
+	return bytes.HasPrefix(once[1], []byte(sessionPrefix)) && d.once.Contains(string(once[1]))
 }
 
 // firstWithoutSession returns the position of the first ONCE that must be rejected, or -1.

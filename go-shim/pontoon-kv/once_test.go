@@ -45,13 +45,13 @@ func TestOnceTakesOnlyNamesFromSession(t *testing.T) {
 	})
 }
 
-func TestStoredNameThatAClientChoseOnlyRepeatsItsReply(t *testing.T) {
+func TestStoredNameThatAClientChoseIsRejected(t *testing.T) {
 	simulate(t, 0, func(c simulated) {
 		if _, err := c.servers[c.Leader()].write(parseLines("ONCE mine 7 INCR n")); err != nil {
 			c.Fatal(err)
 		}
 		s := c.session(c.Leader())
-		s.expect("ONCE mine 7 INCR n", ":1", "ONCE mine 6 INCR n", "-ERR a later", "ONCE mine 8 INCR n", noSession, "GET n", "$1 1")
+		s.expect("ONCE mine 7 INCR n", noSession, "ONCE mine 8 INCR n", noSession, "GET n", "$1 1")
 	})
 }
 
