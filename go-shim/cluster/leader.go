@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/dialer"
+	"pontoon.dev/go-shim/internal/nodetypes"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -30,7 +31,7 @@ func (s *Server) MemberAddress(ctx context.Context, address string) string {
 func (s *Server) replier(ctx context.Context, address string) (raft.Member, bool) {
 	found := s.call(ctx, dialer.AnyHost+address, request{})
 	members, _ := s.Members()
-	m, ok := find(members, found.ID)
+	m, ok := nodetypes.FindMember(members, found.ID)
 	return m, ok && found.Cluster == s.Identity().Cluster
 }
 

@@ -33,7 +33,7 @@ func (s *Server) Health() error {
 	s.mu.Unlock()
 	health := s.Node.Health()
 	members, err := s.Members()
-	own, isMember := find(members, s.nodeConfig.ID)
+	own, isMember := nodetypes.FindMember(members, s.nodeConfig.ID)
 	switch {
 	case err != nil: // the node has stopped
 		return health
@@ -150,7 +150,7 @@ func (s *Server) round() error {
 		return nil
 	}
 	leader := own
-	if _, isMember := find(members, own.ID); own.Leader == "" || !isMember {
+	if _, isMember := nodetypes.FindMember(members, own.ID); own.Leader == "" || !isMember {
 		var err error
 		if leader, err = s.findLeader(own, invited); leader.Leader == "" {
 			return err

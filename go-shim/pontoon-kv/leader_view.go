@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"pontoon.dev/go-shim/internal/nodetypes"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 )
@@ -77,7 +78,7 @@ func (s *server) view(stats *raft.Stats) leaderView {
 // without a leader. That server replies CLUSTERDOWN or MOVED to their next command. A lost learner must not keep
 // clients from a healthy cluster, so it names a voter, unless it cannot tell which of them run.
 func (v leaderView) master(own uint64, members []raft.Member) uint64 {
-	self, _ := findMember(members, own)
+	self, _ := nodetypes.FindMember(members, own)
 	voter := slices.IndexFunc(members, func(m raft.Member) bool { return !m.Learner && !slices.Contains(v.down, m.ID) })
 	switch {
 	case v.hasLeader:
@@ -165,7 +166,7 @@ func (s *server) displacedLeader(state raft.State) error {
 // fetchView asks the leader, or without one all other voters. A leader of several servers only checks its own address.
 func (s *server) fetchView(state raft.State) (view leaderView, otherRedis error) {
 	if state.Role == raft.Leader && len(s.shownMembers()) > 1 {
-		own, _ := findMember(s.shownMembers(), state.ID)
+		own, _ := nodetypes.FindMember(s.shownMembers(), state.ID)
 		at := address.Clients(own.Address)
 		_, err := s.probe(at, s.access.tls)
 		return view, otherRedisAt(at, s.access.tls, err)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/nodetypes"
 )
 
 // TransferLeadership makes the voter with the given ID the leader, and waits until this server has
@@ -83,11 +84,11 @@ func (r *replica) startTransfer(to uint64) error {
 
 // describeTarget returns a clause that says why a server cannot become the leader, or "".
 func (r *replica) describeTarget(to uint64) string {
-	at := slices.IndexFunc(r.events.members, func(m Member) bool { return m.ID == to })
+	target, isMember := nodetypes.FindMember(r.events.members, to)
 	switch {
-	case at < 0:
+	case !isMember:
 		return fmt.Sprintf("server %d is not a member: ", to)
-	case r.events.members[at].Learner:
+	case target.Learner:
 		return fmt.Sprintf("server %d is a learner: ", to)
 	}
 	return ""
