@@ -141,7 +141,7 @@ func (l *line) connect() {
 
 // run makes the connection and uses it until it breaks. The context covers only the dial.
 func (l *line) run(ctx context.Context, frames <-chan frame) {
-	conn, err := l.transport.dial(ctx, l.to, l.transport.detourTo(l.to), greeting{purpose: forRequests})
+	conn, err := l.transport.dial(ctx, l.to, l.transport.detourTo(l.to), greeting{purpose: forRequests, group: ownVersions.encode()})
 	if err == nil {
 		err = l.use(conn, frames)
 	}
@@ -195,6 +195,9 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 	r := newFrameReader(replyReader{conn, l})
 	for isFirst := true; ; isFirst = false {
 		reply, err := r.next()
+		if isFirst {
+			err = l.to.checkFirstReply(reply, err)
+		}
 		if err != nil {
 			l.transport.logInvalidFrame(conn, err)
 			if !isFirst {
