@@ -23,7 +23,7 @@ import (
 	"pontoon.dev/go-shim/transport"
 )
 
-// fixtureDirs returns copies of a fixture's data directories. testdata/write-fixture.py describes their kinds.
+// fixtureDirs returns copies of a fixture's data directories. docs/reference/formats.md describes them.
 func fixtureDirs(t *testing.T, name string) (dirs []string) {
 	root := unpackFixture(t, name)
 	numbered, _ := fs.Glob(os.DirFS(root), "[1-9]")

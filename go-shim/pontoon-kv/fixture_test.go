@@ -21,7 +21,7 @@ import (
 )
 
 // fixtures are data directories of a one-server cluster that was killed, one for each store
-// format. testdata/write-fixture.py lists the commands. Never rewrite these files.
+// format. testdata/write-fixture.py of release 0.2.0 lists the commands. Never rewrite these files.
 var fixtures = []string{"store1", "store2"}
 
 // unpackFixture returns a copy of a fixture.

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -99,7 +98,6 @@ func (w *workload) operate(cl *client, rng *rand.Rand) {
 	call := w.now()
 	reply, sent, err := cl.do(args...)
 	switch {
-	case err != nil && strings.HasPrefix(err.Error(), "-ERR unknown command"): // the last release has no scripts
 	case err == nil:
 		w.record(o, call, reply, w.now())
 	case o.write != "" && sent:

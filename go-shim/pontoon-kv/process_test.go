@@ -90,7 +90,7 @@ func TestServersUnderFire(t *testing.T) {
 	f := startFire(newClusterOf(t, 3+2*int(seed%2), program), seed)
 	end := time.Now().Add(length)
 	if soak != "" {
-		f.upgrade()
+		f.switchTo(os.Args[0])
 	}
 	for i := 0; time.Now().Before(end); i = (i + 1) % len(faults) {
 		if i == 0 { // every fault occurs once before any occurs again

@@ -80,10 +80,7 @@ impl History {
     }
 
     pub fn record_read(&mut self, read: u64, index: Index) {
-        // The released core passes on the reply to a request that today's core has numbered before a downgrade.
-        let Some(&applied) = self.reads.get(read as usize) else {
-            return;
-        };
+        let applied = self.reads[read as usize];
         assert!(
             index >= applied,
             "a stale read at index {index} began after {applied} was applied"

@@ -1,7 +1,6 @@
 //! The host of one server. The parent module selects the core.
 
-use super::api;
-use super::raft::{Apply, Config, Credentials, Index, Label, Payload, Raft, ReceiveError, Restored, Role};
+use super::raft::{Apply, Config, Index, Outgoing, Payload, Raft, ReceiveError, Restored, Role};
 use super::testhost::{Batch, Disk, Step};
 use crate::history::History;
 use crate::server::{Input, Packet, Server, Settings, decode, encode};
@@ -26,6 +25,8 @@ pub fn start(settings: Settings, disk: Option<&[u8]>, seed: u64, now_ms: u64) ->
         heartbeat_interval_ms: 8,
         max_append_bytes: 40 + seed as usize % 300,
         snapshot_chunk_bytes: 3,
+        without_identity: !settings.has_identity,
+        incarnation: Some(seed | 1),
         ..Config::service(settings.id, (1..=settings.initial_voters).collect(), seed)
     };
     let (hard_state, snapshot, entries, commit_index) = disk.map(decode).unwrap_or_default();
@@ -35,7 +36,7 @@ pub fn start(settings: Settings, disk: Option<&[u8]>, seed: u64, now_ms: u64) ->
         entries,
         commit_index,
     };
-    let raft = api::restore(config, stored.clone(), settings.has_identity, now_ms);
+    let raft = Raft::restore(config, stored.clone(), now_ms);
     Box::new(Host {
         settings,
         raft: raft.expect("each core starts on the other's disk"),
@@ -95,9 +96,9 @@ impl Server for Host {
 }
 
 impl Host {
-    fn take_work(&mut self, now_ms: u64) -> Vec<api::Sent> {
+    fn take_work(&mut self, now_ms: u64) -> Vec<Outgoing> {
         let Some(mut batch) = Batch::take(&mut self.raft, now_ms) else {
-            return api::take_early(&mut self.raft, now_ms);
+            return self.raft.take_early(now_ms);
         };
         let mut sent = Vec::new();
         while let Step::SendEarly(packet) = batch.step() {
@@ -107,7 +108,7 @@ impl Host {
         sent
     }
 
-    fn finish_work(&mut self, now_ms: u64) -> Vec<api::Sent> {
+    fn finish_work(&mut self, now_ms: u64) -> Vec<Outgoing> {
         let Some((batch, commit_index)) = self.batch.take() else {
             return Vec::new();
         };
@@ -145,16 +146,7 @@ impl Host {
     }
 
     fn receive(&mut self, now_ms: u64, packet: &Packet) {
-        let label = match packet.label.as_deref() {
-            None => Label::Absent,
-            Some([]) => Label::Withheld,
-            Some(bytes) => Label::Present(
-                Credentials::decode(bytes)
-                    .expect("each core reads the other's labels")
-                    .0,
-            ),
-        };
-        match api::receive(&mut self.raft, now_ms, packet.request_id, &packet.envelope, label) {
+        match self.raft.receive(now_ms, packet.request_id, decode(&packet.envelope)) {
             // A reply lacks its label if its sender has dropped the contact meanwhile. It counts as lost.
             Err(ReceiveError::UnknownSender { .. }) if !packet.is_request => {}
             result => result.expect("each core accepts the other's messages"),
@@ -162,18 +154,12 @@ impl Host {
     }
 }
 
-fn pack(sent: api::Sent) -> Packet {
-    let (outgoing, label) = api::split(sent);
-    let mut credentials = Vec::new();
-    if let Label::Present(present) = &label {
-        present.encode(&mut credentials);
-    }
+fn pack(Outgoing { envelope, ticket, .. }: Outgoing) -> Packet {
     Packet {
-        from: outgoing.envelope.from,
-        to: outgoing.envelope.to,
-        request_id: outgoing.ticket,
-        is_request: outgoing.envelope.message.is_request(),
-        envelope: encode((outgoing.envelope.from, outgoing.envelope.to, &outgoing.envelope.message)),
-        label: (label != Label::Absent).then_some(credentials),
+        from: envelope.from,
+        to: envelope.to,
+        request_id: ticket,
+        is_request: envelope.message.is_request(),
+        envelope: encode(envelope),
     }
 }

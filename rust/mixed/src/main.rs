@@ -4,7 +4,6 @@
 mod cluster;
 mod history;
 mod server;
-mod wipes;
 
 use std::process::ExitCode;
 
@@ -15,15 +14,11 @@ use history::Counts;
 #[path = "."]
 mod current {
     use {pontoon_core as raft, pontoon_testhost as testhost};
-    #[path = "current_api.rs"]
-    pub mod api;
     pub mod host;
 }
 #[path = "."]
 mod released {
     use {released_core as raft, released_testhost as testhost};
-    #[path = "released_api.rs"]
-    mod api;
     #[allow(clippy::duplicate_mod)]
     pub mod host;
 }
@@ -42,7 +37,6 @@ fn main() -> ExitCode {
         eprintln!("pontoon-mixed takes a range of seeds, such as 0..2000");
         return ExitCode::from(2);
     };
-    wipes::check_all();
     let (mut total, mut failures) = (Counts::default(), 0);
     for seed in seeds.clone() {
         match std::panic::catch_unwind(|| Cluster::new(seed, total).run()) {

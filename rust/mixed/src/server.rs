@@ -47,10 +47,7 @@ pub struct Packet {
     pub to: NodeId,
     pub request_id: u64,
     pub is_request: bool,
-    /// The sender, the receiver and the message.
     pub envelope: Vec<u8>,
-    /// `None` if the label is absent, and empty if it is withheld.
-    pub label: Option<Vec<u8>>,
 }
 
 pub fn encode(value: impl Serialize) -> Vec<u8> {
