@@ -1,4 +1,4 @@
-// Command words is a durable, replicated map over HTTP, on package raft by itself; counter uses package cluster.
+// Command words is a durable, replicated map over HTTP, on package raft by itself; locks uses package cluster.
 // Prepare each server once, and then start it. A server without its data does not start, because a Bootstrap at
 // every start could create a second cluster after storage is lost.
 //
