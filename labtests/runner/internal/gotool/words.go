@@ -43,3 +43,9 @@ func Absolute(words, dir string) string {
 		return filepath.Join(dir, path) // with its colon
 	})
 }
+
+// LastLines returns the last count lines of a program's output, with separator between them.
+func LastLines(output string, count int, separator string) string {
+	lines := strings.Split(strings.Trim(output, "\n"), "\n")
+	return strings.Join(lines[max(0, len(lines)-count):], separator)
+}

@@ -59,7 +59,7 @@ func (f sourceFile) acceptsSendsBefore(call *ast.CallExpr, channel ast.Expr) boo
 		return false
 	}
 	if declaration, ok := variable.Obj.Decl.(*ast.AssignStmt); ok {
-		if made, ok := declaration.Rhs[0].(*ast.CallExpr); ok && calledName(made.Fun) == "make" && len(made.Args) == 2 {
+		if made, ok := declaration.Rhs[0].(*ast.CallExpr); ok && CalledName(made) == "make" && len(made.Args) == 2 {
 			return true
 		}
 	}

@@ -85,7 +85,7 @@ func (t *Tree) readMake(h *harness) error {
 func (h *harness) callOfMake() (sourceFile, *ast.CallExpr) {
 	for _, f := range filter(h.files, h.isStartedBy) {
 		for node := range ast.Preorder(f.File) {
-			if call, ok := node.(*ast.CallExpr); ok && calledName(call.Fun) == "Make" {
+			if call, ok := node.(*ast.CallExpr); ok && CalledName(call) == "Make" {
 				return f, call
 			}
 		}

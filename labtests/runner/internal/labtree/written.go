@@ -46,7 +46,7 @@ func (t *Tree) Written() bool {
 				continue
 			}
 			ast.Inspect(file.File, func(n ast.Node) bool {
-				if call, ok := n.(*ast.CallExpr); ok && calls.MatchString(calledName(call.Fun)) {
+				if call, ok := n.(*ast.CallExpr); ok && calls.MatchString(CalledName(call)) {
 					written = true
 				}
 				fn, ok := n.(*ast.FuncDecl)
@@ -88,8 +88,9 @@ func (t *Tree) LooksLikeServiceSkeleton() bool {
 	return hasPlaceholder && !hasHelper
 }
 
-func calledName(fun ast.Expr) string {
-	switch fun := fun.(type) {
+// CalledName returns the name of the called function or method, without its qualifier.
+func CalledName(call *ast.CallExpr) string {
+	switch fun := call.Fun.(type) {
 	case *ast.SelectorExpr:
 		return fun.Sel.Name
 	case *ast.Ident:

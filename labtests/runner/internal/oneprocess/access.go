@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"pontoon.dev/labrun/internal/labtree"
 )
 
 // access is what one use of a variable may do to it.
@@ -144,7 +146,7 @@ func (v *variables) receiverAccess(fn *ast.FuncDecl) access {
 }
 
 func (v *variables) argumentAccess(call *ast.CallExpr, argument ast.Expr, foreign string) access {
-	name := calledName(call)
+	name := labtree.CalledName(call)
 	_, builtin := v.info.Uses[identOf(call.Fun)].(*types.Builtin)
 	switch from, _ := v.foreign(call.Fun); {
 	case call.Fun == argument:

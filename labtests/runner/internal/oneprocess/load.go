@@ -151,17 +151,6 @@ func (l *loaded) qualified(n ast.Node) string {
 	return ""
 }
 
-// calledName returns the name of the called function or method.
-func calledName(call *ast.CallExpr) string {
-	switch fun := call.Fun.(type) {
-	case *ast.SelectorExpr:
-		return fun.Sel.Name
-	case *ast.Ident:
-		return fun.Name
-	}
-	return ""
-}
-
 // receiverType names the type of a method's receiver. It is empty for a function.
 func receiverType(fn *ast.FuncDecl) string {
 	if fn.Recv == nil || len(fn.Recv.List) == 0 {

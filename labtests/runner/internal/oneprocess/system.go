@@ -6,6 +6,8 @@ import (
 	"go/types"
 	"slices"
 	"strings"
+
+	"pontoon.dev/labrun/internal/labtree"
 )
 
 // simulated maps names of the standard library to their replacements in Package.
@@ -129,7 +131,7 @@ func (l *loaded) waits(statement ast.Stmt) (waits bool) {
 			case *ast.UnaryExpr:
 				waits = waits || n.Op == token.ARROW
 			case *ast.CallExpr:
-				waits = waits || l.qualified(n.Fun) == "time.Sleep" || calledName(n) == "Wait"
+				waits = waits || l.qualified(n.Fun) == "time.Sleep" || labtree.CalledName(n) == "Wait"
 			}
 			return true
 		})

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"pontoon.dev/labrun/internal/labtree"
 )
 
 // Each real process has its own package-level variables, and a restart resets them. In one
@@ -218,7 +220,7 @@ func (v *variables) newVariable(object *types.Var) *variable {
 		case *ast.CompositeLit:
 			expr = e.Type
 		case *ast.CallExpr:
-			if expr = e.Fun; calledName(e) == "new" && len(e.Args) == 1 {
+			if expr = e.Fun; labtree.CalledName(e) == "new" && len(e.Args) == 1 {
 				expr, x.pointer = e.Args[0], true
 			}
 		default:
@@ -241,7 +243,7 @@ func (v *variables) newUse(x *variable, in *declaration, path []ast.Node) use {
 		case *ast.IfStmt:
 			u.printed = u.printed || path[i+1] == n.Cond && n.Else == nil && !slices.ContainsFunc(n.Body.List, isNoPrint)
 		case *ast.CallExpr:
-			u.printed = u.printed || printName.MatchString(calledName(n)) && !strings.HasPrefix(calledName(n), "S")
+			u.printed = u.printed || printName.MatchString(labtree.CalledName(n)) && !strings.HasPrefix(labtree.CalledName(n), "S")
 			if address, ok := path[i+1].(*ast.UnaryExpr); ok && address.Op == token.AND {
 				u.call = v.qualified(n.Fun)
 			}
@@ -261,7 +263,7 @@ func (v *variables) newUse(x *variable, in *declaration, path []ast.Node) use {
 func isNoPrint(statement ast.Stmt) bool {
 	if s, ok := statement.(*ast.ExprStmt); ok {
 		call, ok := s.X.(*ast.CallExpr)
-		return !ok || !printName.MatchString(calledName(call))
+		return !ok || !printName.MatchString(labtree.CalledName(call))
 	}
 	return true
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
 
@@ -66,7 +67,7 @@ func lockedRaft(p *rewrite.Parsed, statement ast.Stmt) (raft string) {
 		return ""
 	}
 	call, ok := s.X.(*ast.CallExpr)
-	if !ok || !slices.Contains([]string{"Lock", "RLock"}, rewrite.CalledName(call)) {
+	if !ok || !slices.Contains([]string{"Lock", "RLock"}, labtree.CalledName(call)) {
 		return ""
 	}
 	x := call.Fun

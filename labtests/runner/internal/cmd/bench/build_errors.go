@@ -85,9 +85,3 @@ func firstError(lines []string, isCompiler bool) string {
 	}
 	return ofProbe
 }
-
-// lastLines returns the end of an output, for messages.
-func lastLines(output []byte, n int) string {
-	lines := strings.Split(strings.TrimSpace(string(output)), "\n")
-	return strings.Join(lines[max(0, len(lines)-n):], " | ")
-}

@@ -82,7 +82,7 @@ func copyTree(tree *labtree.Tree, dir string) (*labtree.Tree, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := muteAnnotations(to); err != nil {
+	if err := muteForProbe(to); err != nil {
 		return nil, err
 	}
 	if tree.OfRaft() {

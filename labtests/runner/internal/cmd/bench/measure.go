@@ -68,7 +68,7 @@ func (b *builder) process(ctx context.Context, impl *implementation, r row, limi
 	case err != nil && !found:
 		run.Failure = b.reason(ctx, out.Bytes(), err)
 	case !found:
-		run.Failure = "the process printed no result: " + lastLines(out.Bytes(), 5)
+		run.Failure = "the process printed no result: " + gotool.LastLines(out.String(), 5, " | ")
 	case err == nil && dir != "":
 		if t, err := trace.Read(dir); err != nil || len(t.Events) == 0 {
 			run.Failure = fmt.Sprintf("nothing was recorded (%v)", err)
@@ -137,7 +137,7 @@ func (b *builder) reason(ctx context.Context, output []byte, err error) string {
 	end := virtual.Outcome{
 		Verdict: virtual.Fail, Output: output, Late: errors.Is(ctx.Err(), context.DeadlineExceeded),
 		Ended:  !bytes.Contains(output, []byte("panic: ")) && !bytes.Contains(output, []byte("fatal error: ")),
-		Reason: fmt.Sprintf("%v: %s", err, lastLines(output, 5)),
+		Reason: fmt.Sprintf("%v: %s", err, gotool.LastLines(string(output), 5, " | ")),
 	}
 	return failure.Fold(&end, b.goRoot).Text
 }

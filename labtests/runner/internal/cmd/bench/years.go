@@ -1,11 +1,9 @@
 package bench
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"pontoon.dev/labrun/internal/labtree"
@@ -72,8 +70,6 @@ func replaceLink(link string, text []byte) error {
 	return os.WriteFile(link, text, 0o666)
 }
 
-var annotationFunc = regexp.MustCompile(`(?m)^func Annotate\w*\([^)]*\) \{`)
-
 const probeSwitch = `
 
 import "os"
@@ -81,35 +77,27 @@ import "os"
 var pontoonProbing = os.Getenv("PROBE_MODE") != "test"
 `
 
-// muteAnnotations turns the tester's annotations off for the probe, in a lab whose servers are processes.
+// muteForProbe turns the tester's annotations off for the probe, in a lab whose servers are processes.
 // There a Raft sends them to the process of the tests, which the probe does not have.
-func muteAnnotations(copied *labtree.Tree) error {
+func muteForProbe(copied *labtree.Tree) error {
 	if !copied.Processes() {
 		return nil
 	}
-	dir := filepath.Join(copied.Src, copied.Directory("tester1"))
-	names, err := labtree.GoFiles(dir)
+	tester, err := rewrite.KeepTester(filepath.Join(copied.Src, copied.Directory("tester1")))
 	if err != nil {
 		return err
 	}
-	for _, name := range names {
-		file := filepath.Join(dir, name)
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return err
-		}
-		if !annotationFunc.Match(text) {
-			continue
-		}
-		declaration := "package " + rewrite.PackageOf(file) + probeSwitch
-		err = errors.Join(
-			os.WriteFile(filepath.Join(dir, probePrefix+"switch.go"), []byte(declaration), 0o666),
-			replaceLink(file, annotationFunc.ReplaceAll(text, []byte("$0 if pontoonProbing { return };"))))
-		if err != nil {
+	tester.MuteAnnotations("pontoonProbing")
+	texts, err := tester.Edited()
+	if err != nil {
+		return err
+	}
+	for name, text := range texts {
+		if err := replaceLink(filepath.Join(tester.Dir, name), []byte(text)); err != nil {
 			return err
 		}
 	}
-	return nil
+	return os.WriteFile(filepath.Join(tester.Dir, probePrefix+"switch.go"), []byte("package "+tester.Name+probeSwitch), 0o666)
 }
 
 // keepDaemons returns shell commands that copy the servers' programs from where labrun test has built

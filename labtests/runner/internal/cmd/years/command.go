@@ -155,7 +155,7 @@ func (o *options) runTests(ctx context.Context, row *Row) error {
 	}
 	row.Remark = remark(err, *row, words.String())
 	if !row.OK() && !o.verbose && ctx.Err() == nil {
-		fmt.Fprintf(os.Stderr, "%s%s", words.String(), lastLines(out.String(), 60))
+		fmt.Fprintf(os.Stderr, "%s%s\n", words.String(), gotool.LastLines(out.String(), 60, "\n"))
 	}
 	return nil
 }
@@ -195,12 +195,7 @@ func remark(err error, row Row, words string) string {
 	case strings.Contains(words, cli.NotCompiling):
 		return "does not compile: see above"
 	case errors.As(err, &exit) && exit.ExitCode() == cli.ExitUsage:
-		return strings.TrimSpace(strings.TrimPrefix(lastLines(words, 1), "labrun: "))
+		return strings.TrimSpace(strings.TrimPrefix(gotool.LastLines(words, 1, ""), "labrun: "))
 	}
 	return err.Error()
-}
-
-func lastLines(text string, n int) string {
-	lines := strings.SplitAfter(strings.TrimRight(text, "\n"), "\n")
-	return strings.Join(lines[max(0, len(lines)-n):], "") + "\n"
 }

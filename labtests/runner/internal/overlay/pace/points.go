@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"slices"
 
+	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
 
@@ -88,7 +89,7 @@ func switchesAround(statement ast.Stmt) (before, after bool) {
 		return slices.ContainsFunc(s.Rhs, receives), false
 	case *ast.ExprStmt:
 		if call, ok := s.X.(*ast.CallExpr); ok {
-			method := rewrite.CalledName(call)
+			method := labtree.CalledName(call)
 			return method == "Lock" || method == "RLock" || method == "Gosched", method == "Unlock" || method == "RUnlock"
 		}
 		return receives(s.X), false

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
 
@@ -95,7 +96,7 @@ func calledNames(files []sourceFile) map[string]bool {
 	for _, file := range files {
 		for n := range ast.Preorder(file.syntax()) {
 			if call, ok := n.(*ast.CallExpr); ok {
-				called[rewrite.CalledName(call)] = true
+				called[labtree.CalledName(call)] = true
 			}
 		}
 	}

@@ -5,18 +5,9 @@ import (
 	"go/types"
 	"regexp"
 	"strings"
-)
 
-// CalledName returns the name of the called function or method, without its qualifier.
-func CalledName(call *ast.CallExpr) string {
-	switch fun := call.Fun.(type) {
-	case *ast.SelectorExpr:
-		return fun.Sel.Name
-	case *ast.Ident:
-		return fun.Name
-	}
-	return ""
-}
+	"pontoon.dev/labrun/internal/labtree"
+)
 
 // TimeFunction returns the name of the called function if it is in package time.
 func (p *Parsed) TimeFunction(call *ast.CallExpr) string {
@@ -41,7 +32,7 @@ var printName = regexp.MustCompile(`^(?:[DdFf]?[Pp]rint(?:f|ln)?|D?[Ll]ogf|(?:[D
 
 // IsPrint reports whether a call prints. Clock readings in its arguments stay as they are, so
 // that a print does not shift later readings.
-func IsPrint(call *ast.CallExpr) bool { return printName.MatchString(CalledName(call)) }
+func IsPrint(call *ast.CallExpr) bool { return printName.MatchString(labtree.CalledName(call)) }
 
 // IsPrinter reports whether a function formats or prints: a String method, or one that ends in
 // a format and its arguments. It gets no scheduling points, and its clock readings stay.

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
 
@@ -161,7 +162,7 @@ func (e *lineEditor) editBody(signature *ast.FuncType, body *ast.BlockStmt, retu
 			e.editBody(n.Type, n.Body, false)
 			return false
 		case *ast.CallExpr:
-			name := strings.ToLower(rewrite.CalledName(n))
+			name := strings.ToLower(labtree.CalledName(n))
 			returns = returns || strings.Contains(name, "lock") && !strings.Contains(name, "unlock")
 		case *ast.ReturnStmt:
 			exits = append(exits, n.Pos())
@@ -217,9 +218,9 @@ func (e *lineEditor) editStatements(list []ast.Stmt) {
 		case *ast.IncDecStmt:
 			e.editWrite(s, []ast.Expr{s.X})
 		case *ast.ExprStmt:
-			if c, ok := s.X.(*ast.CallExpr); ok && rewrite.CalledName(c) == "delete" && len(c.Args) == 2 && !e.raft {
+			if c, ok := s.X.(*ast.CallExpr); ok && labtree.CalledName(c) == "delete" && len(c.Args) == 2 && !e.raft {
 				e.editWrite(s, []ast.Expr{&ast.IndexExpr{X: c.Args[0], Index: c.Args[1]}})
-			} else if ok && rewrite.CalledName(c) != "panic" {
+			} else if ok && labtree.CalledName(c) != "panic" {
 				e.editWrite(s, nil)
 			}
 		case *ast.IfStmt:
