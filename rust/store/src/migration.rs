@@ -12,14 +12,12 @@ use crate::record::{Head, Home, seal};
 use crate::{recovery, rules, segment_names};
 
 /// Migrates the store and returns its new manifest, and the end of the log that it did not copy.
-/// The caller removes the old segments.
+/// The caller has synced the directory, and removes the old segments.
 pub(crate) fn migrate(folder: &impl Folder, old: &Manifest) -> Result<(Manifest, Option<DiscardedEnd>), Error> {
     // A corrupt store is rejected before anything changes.
     let recovery::Log {
         next, discarded_end, ..
     } = recovery::read(folder, old)?;
-    // A manifest that is not durable yet could give way to one that names the unused files.
-    rules::sync_folder(folder).map_err(Error::io("sync", folder.name()))?;
     segment_names::remove_unused(folder, &old.segments)?;
     let mut file = old.segments.iter().map(|segment| segment.file).max().unwrap_or(0);
     let mut copies = Vec::new();

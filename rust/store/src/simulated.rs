@@ -2,7 +2,7 @@
 //! data that was not synced. It is for tests and the simulator.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
 use std::rc::Rc;
@@ -45,6 +45,8 @@ struct Medium {
     /// Whether the last sync stays under way until somebody ends it.
     delays_syncs: bool,
     syncing: Option<Syncing>,
+    /// The files whose deletion has reached the disk before the directory did.
+    freed: BTreeSet<usize>,
     written_bytes: usize,
     is_cache_pinned: bool,
 }
@@ -177,6 +179,9 @@ impl Disk {
     /// not synced. It is first called once for each unsynced sector, file by file and in the order of
     /// the writes. It is then called for each file name whose creation, renaming or removal was not
     /// synced.
+    ///
+    /// A file that was replaced or removed does not return once any file has been synced since. Without a
+    /// journal, that sync can write the freed inode, and the check of the file system then clears its name.
     pub fn cut_power(&self, mut fate: impl FnMut() -> Fate) {
         let mut medium = self.0.borrow_mut();
         let medium = &mut *medium;
@@ -219,6 +224,8 @@ impl Disk {
                 };
             }
         }
+        let freed = std::mem::take(&mut medium.freed);
+        medium.durable_names.retain(|_, file| !freed.contains(file));
         medium.names.clone_from(&medium.durable_names);
     }
 
@@ -246,7 +253,11 @@ impl Disk {
 impl Medium {
     fn end_sync(&mut self) {
         match self.syncing.take() {
-            Some(Syncing::File(file)) => self.files[file].sync(),
+            Some(Syncing::File(file)) => {
+                self.files[file].sync();
+                let is_unlinked = |file: &&usize| !self.names.values().any(|named| named == *file);
+                self.freed.extend(self.durable_names.values().filter(is_unlinked));
+            }
             Some(Syncing::Names) => self.sync_names(),
             None => {}
         }
@@ -254,6 +265,7 @@ impl Medium {
 
     fn sync_names(&mut self) {
         self.durable_names.clone_from(&self.names);
+        self.freed.clear();
         for (file, content) in self.files.iter_mut().enumerate() {
             if !self.names.values().any(|named| *named == file) {
                 *content = Content::default();

@@ -52,6 +52,10 @@ fn save_until_it_stops(disk: &Disk, rng: &mut SmallRng, mut model: Model) -> (Mo
             }
         }
         model = next;
+        if rng.random_range(0..10) == 0 {
+            store.mark_if_idle();
+            store.mark_if_idle();
+        }
     }
 }
 
@@ -105,6 +109,30 @@ fn what_an_ended_process_left_is_made_durable() {
         assert_eq!(after, Ok(found), "after {operations} operations");
     }
     assert!(kept > 5, "{kept} records were written and not synced");
+}
+
+/// The first sync after an interrupted mark must be the directory's, in the same process or in the next.
+#[test]
+fn a_save_after_a_mark_keeps_the_manifest() {
+    for operations in 0..8 {
+        for restarts in [false, true] {
+            let (disk, mut model) = (Disk::default(), Model::default());
+            let mut store = open(&disk).expect("an empty disk");
+            save(&mut store, &mut model, 1, &entries(1, 1, vec![entry(1, vec![1])]));
+            store.mark_if_idle();
+            if restarts {
+                disk.stop_after(operations);
+            }
+            store.mark_if_idle();
+            if restarts {
+                disk.set_full(false);
+                store = open(&disk).expect("nothing is corrupt");
+            }
+            save(&mut store, &mut model, 1, &entries(1, 2, vec![entry(1, vec![2])]));
+            disk.cut_power(|| Fate::Lost);
+            assert_eq!(open(&disk).and_then(|store| Model::of(&store, 1)), Ok(model));
+        }
+    }
 }
 
 #[test]

@@ -50,7 +50,7 @@ fn shrink_loses_nothing_if_it_fails_or_the_power_is_cut() {
             disk.stop_after(operations);
             failures += u32::from(store.shrink().is_err());
             if continues {
-                disk.set_full(false);
+                store = heal(&disk, store);
                 append_with_snapshots(&mut store, &mut model, 96..=125);
             }
             disk.cut_power(|| fate);
@@ -59,6 +59,16 @@ fn shrink_loses_nothing_if_it_fails_or_the_power_is_cut() {
         }
     }
     assert!((12..100).contains(&failures), "{failures} of 120 calls failed");
+}
+
+/// Ends the disk's fault. Only a failed sync of the directory has ended the store, which is then opened again.
+fn heal(disk: &Disk, mut store: Store<Disk>) -> Store<Disk> {
+    disk.set_full(false);
+    let Err(error) = store.save(&mut Batch::default()) else {
+        return store;
+    };
+    assert!(error.to_string().starts_with("cannot sync disk:"), "{error}");
+    open(disk).unwrap()
 }
 
 #[test]
@@ -107,8 +117,8 @@ fn shrink_keeps_the_state_of_every_group_under_failures() {
                 disk.stop_after(rng.random_range(0..12));
             }
             failures += u32::from(store.shrink().is_err());
-            disk.set_full(false);
             removals += u32::from(disk.content().len() < files);
+            store = heal(&disk, store);
             assert_eq!(Model::of(&store, GROUPS).unwrap(), model, "seed {seed}");
             if rng.random() {
                 disk.cut_power(|| [Fate::Lost, Fate::Kept, Fate::Garbage][rng.random_range(0..3)]);
