@@ -141,14 +141,17 @@ func (p pairFiles) stage(certificate []byte, key crypto.PrivateKey) (staged pair
 	return staged, err
 }
 
-// replaceCertificate writes a certificate without a key. The caller syncs the directory.
+// replaceCertificate durably writes a certificate without a key.
 func (p pairFiles) replaceCertificate(der []byte) error {
 	staged, err := p.stagePEM(p.certificate, "CERTIFICATE", der)
 	if err != nil {
 		return err
 	}
 	defer p.home.Remove(staged)
-	return p.home.Rename(staged, p.certificate)
+	if err := p.home.Rename(staged, p.certificate); err != nil {
+		return err
+	}
+	return atomicfile.Sync(p.dir())
 }
 
 // stagePEM writes the temporary file that will become path, so that a running server never reads half of it.

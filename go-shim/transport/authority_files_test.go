@@ -63,6 +63,25 @@ func TestCertificatesSurviveAPowerCutAtAnyPoint(t *testing.T) {
 	}
 }
 
+func TestReplacedCertificatesNeverVanishInAPowerCut(t *testing.T) {
+	root := t.TempDir()
+	for _, dir := range []string{"old", "new"} {
+		a := must(OpenAuthority(filepath.Join(root, dir), "test"))
+		during, _ := simdisk.PowerCuts(root, func() {
+			if err := a.WriteHost(filepath.Join(root, "host"), "a"); err != nil {
+				t.Fatal(err)
+			}
+		})
+		for _, left := range during {
+			for _, name := range []string{"host/authority.crt", "host/server.crt", "host/server.key"} {
+				if dir == "new" && left[name] == "" {
+					t.Fatalf("%s is missing from %v", name, slices.Sorted(maps.Keys(left)))
+				}
+			}
+		}
+	}
+}
+
 func TestCertificatesCanBeWrittenAgainAfterAFailedSync(t *testing.T) {
 	for nth := 1; ; nth++ {
 		root := t.TempDir()

@@ -150,11 +150,24 @@ func writeFile(path string, content io.Reader) error {
 		case err != nil:
 			return err
 		case copyErr == io.EOF:
-			return os.Rename(file.Name(), path)
+			return rename(file.Name(), path)
 		case copyErr != nil:
 			return copyErr
 		}
 	}
+}
+
+// rename gives a file another name in its directory, durably.
+func rename(from, to string) error {
+	dir, err := os.Open(filepath.Dir(to))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	return dir.Sync()
 }
 
 // get returns one counter.

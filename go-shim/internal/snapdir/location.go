@@ -144,11 +144,14 @@ func (d *Dir) IsDisplaced() bool {
 	return err != nil && !d.location.isVacant()
 }
 
-// Rename gives a file of the directory another name.
+// Rename durably gives a file of the directory another name.
 func (d *Dir) Rename(from, to string) error {
 	dir, err := d.location.find()
 	if err != nil {
 		return err
 	}
-	return dir.Rename(d.Join(from), d.Join(to))
+	if err := dir.Rename(d.Join(from), d.Join(to)); err != nil {
+		return err
+	}
+	return SyncDir(d.Path)
 }

@@ -31,6 +31,7 @@ func (image Image) Unpack(dir string) error {
 // PowerCuts calls write, which creates, renames and removes small files below root in one goroutine. It
 // returns what a power cut before each sync could leave, and what is certain to survive one at the end.
 // A name is durable once its directory is synced. Until then, each change of a name may survive on its own.
+// A file that was replaced or removed does not return after any other sync, which can write its freed inode.
 func PowerCuts(root string, write func()) (during []Image, after Image) {
 	r := &recorder{Volume: volume.Of(root), root: root, durable: list(root)}
 	defer volume.Mount(root, r)()
@@ -46,6 +47,12 @@ type recorder struct {
 	root    string
 	durable Image // with directories
 	images  []Image
+}
+
+// dropFreed removes the durable names of the files that no longer exist.
+func (r *recorder) dropFreed(now Image) {
+	existing := slices.Collect(maps.Values(now))
+	maps.DeleteFunc(r.durable, func(_, content string) bool { return !slices.Contains(existing, content) })
 }
 
 func (r *recorder) Sync(file *os.File) error {
@@ -69,6 +76,7 @@ func (r *recorder) Sync(file *os.File) error {
 			r.images = append(r.images, reachable(outcome))
 		}
 	}
+	r.dropFreed(now)
 	return nil
 }
 
