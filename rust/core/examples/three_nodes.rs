@@ -65,6 +65,7 @@ impl Server {
 /// Stores a change. `disk.entries` begins after the snapshot.
 fn save(disk: &mut Restored, change: Persist) {
     disk.hard_state = change.hard_state;
+    disk.commit_index = change.commit_index;
     let mut base = disk.snapshot.as_ref().map_or(0, |snapshot| snapshot.index);
     if let Some(snapshot) = change.snapshot {
         let covered = disk.entries.len().min((snapshot.index - base) as usize);

@@ -1,8 +1,8 @@
 //! What a server wants done: one batch at a time, in a fixed order.
 
-use crate::Index;
 use crate::entry::{Entry, HardState, Snapshot};
 use crate::message::Envelope;
+use crate::{Index, Term};
 
 /// A message for the caller to send to another server.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,10 +34,7 @@ pub struct Work {
 
 /// The changes to a server's persistent state that must be made durable in one atomic write. Apply the
 /// field `snapshot` before the field `log`.
-///
-/// The commit index is not included. If the storage saves it too, read it from
-/// [`Raft::status`](crate::Raft::status).
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Persist {
     /// The current term and vote.
     pub hard_state: HardState,
@@ -46,6 +43,40 @@ pub struct Persist {
     pub snapshot: Option<Snapshot>,
     /// What changed in the log after the snapshot.
     pub log: Option<LogDelta>,
+    /// The commit index that belongs to this change, for [`Restored::commit_index`](crate::Restored::commit_index).
+    pub commit_index: Index,
+    /// Where the server's log ended before this change. A storage that has another log is shared with a second
+    /// server, or has changed since this server's state was loaded. It is `None` in a change that no server made.
+    pub follows: Option<LogEnd>,
+}
+
+/// A fingerprint of the index and the term of a log's last entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LogEnd(u32);
+
+impl LogEnd {
+    /// Set in every fingerprint, so that none is 0 or 1.
+    const MARK: u32 = 1 << 31;
+
+    /// The fingerprint of a log that ends with this entry or snapshot. An empty log has index 0.
+    #[must_use]
+    pub fn new(index: Index, term: Term) -> LogEnd {
+        // The placeholder in an empty log has term 1. Logs of one term differ unless they are 2^31 entries apart.
+        let spread = term.max(1).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32;
+        LogEnd(index.wrapping_add(spread) as u32 | LogEnd::MARK)
+    }
+
+    /// The fingerprint as a number, which is at least 2^31.
+    #[must_use]
+    pub fn to_number(self) -> u32 {
+        self.0
+    }
+
+    /// The inverse of [`to_number`](LogEnd::to_number). It is `None` for any other number.
+    #[must_use]
+    pub fn from_number(number: u32) -> Option<LogEnd> {
+        (number >= LogEnd::MARK).then_some(LogEnd(number))
+    }
 }
 
 /// A change of the log: truncate it from index `from` on, then append `entries`.

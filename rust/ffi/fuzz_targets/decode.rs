@@ -204,6 +204,7 @@ fn change(input: &mut Input, model: &Restored) -> Persist {
         hard_state,
         snapshot,
         log,
+        ..Persist::default()
     }
 }
 

@@ -81,7 +81,7 @@ impl Batch {
         self.outstanding
     }
 
-    pub(crate) fn fill(&mut self, work: Work, commit_index: u64, whole: Option<&Blob>) -> PontoonWork {
+    pub(crate) fn fill(&mut self, work: Work, whole: Option<&Blob>) -> PontoonWork {
         let all = self.messages.encode(work.send_early.iter().chain(&work.send));
         self.sequence += 1;
         self.outstanding = true;
@@ -92,7 +92,7 @@ impl Batch {
             sequence: self.sequence,
             early: raw::start(early),
             early_len: early.len(),
-            persist: self.change.hold(work.persist, commit_index, whole),
+            persist: self.change.hold(work.persist, whole),
             messages: raw::start(messages),
             messages_len: messages.len(),
         }

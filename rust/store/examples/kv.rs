@@ -146,7 +146,7 @@ impl Server {
             self.send(work.send_early);
             if let Some(change) = work.persist {
                 let mut batch = Batch::default();
-                batch.persist(GROUP, &change, self.raft.status().commit_index);
+                batch.persist(GROUP, &change);
                 self.store.save(&mut batch)?; // returns after the sync; an error stops the server
             }
             self.send(work.send);

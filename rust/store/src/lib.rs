@@ -20,7 +20,7 @@
 //!     while let Some(work) = raft.take_work(now_ms) {
 //!         if let Some(change) = work.persist {
 //!             let mut batch = Batch::default();
-//!             batch.persist(GROUP, &change, raft.status().commit_index);
+//!             batch.persist(GROUP, &change);
 //!             store.save(&mut batch)?;
 //!         }
 //!         raft.work_done(now_ms); // a cluster of one server has no messages to send

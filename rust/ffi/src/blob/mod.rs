@@ -100,6 +100,7 @@ impl Blob {
                 from: restored.snapshot.as_ref().map_or(0, |snapshot| snapshot.index) + 1,
                 entries: restored.entries.clone(),
             }),
+            ..Persist::default()
         });
         blob.record_commit(restored.commit_index);
         blob

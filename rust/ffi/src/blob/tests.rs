@@ -23,6 +23,7 @@ fn append(from: u64, count: u64) -> Persist {
             from,
             entries: (from..from + count).map(command).collect(),
         }),
+        ..Persist::default()
     }
 }
 

@@ -41,7 +41,7 @@ fn content(directory: &Path) -> BTreeMap<PathBuf, (u32, Vec<u8>)> {
 
 fn change() -> Batch {
     let mut batch = Batch::default();
-    batch.persist(9, &entries(1, 1, vec![entry(1, vec![1; 10])]), 0);
+    batch.persist(9, &entries(1, 1, vec![entry(1, vec![1; 10])]));
     batch
 }
 

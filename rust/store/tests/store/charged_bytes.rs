@@ -21,7 +21,7 @@ fn save_snapshots(store: &mut Store, count: u64, bytes: usize) -> u64 {
     let before = charged_bytes();
     for _ in 0..count {
         let mut batch = Batch::default();
-        batch.persist(1, &snapshot(1, store.last_record() + 1, vec![1; bytes]), 0);
+        batch.persist(1, &snapshot(1, store.last_record() + 1, vec![1; bytes]));
         store.save(&mut batch).unwrap();
     }
     (charged_bytes() - before) / count

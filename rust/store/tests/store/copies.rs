@@ -58,10 +58,10 @@ impl Shared {
 
     fn save(&mut self, group: u64, persist: &Persist) -> Result<(), Error> {
         let mut batch = Batch::default();
-        batch.persist(group, persist, 0);
-        self.attempted.apply(group, persist, 0);
+        batch.persist(group, persist);
+        self.attempted.apply(group, persist);
         self.store.save(&mut batch)?;
-        self.model.apply(group, persist, 0);
+        self.model.apply(group, persist);
         Ok(())
     }
 

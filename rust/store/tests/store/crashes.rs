@@ -43,9 +43,9 @@ fn save_until_it_stops(disk: &Disk, rng: &mut SmallRng, mut model: Model) -> (Mo
             let groups: Vec<u64> = (1..=GROUPS).filter(|_| rng.random()).collect();
             for group in groups {
                 let state = next.0.get(&group).cloned().unwrap_or_default();
-                let (persist, commit_index) = (change(rng, &state), rng.random_range(0..9));
-                batch.persist(group, &persist, commit_index);
-                next.apply(group, &persist, commit_index);
+                let persist = committing_change(rng, &state);
+                batch.persist(group, &persist);
+                next.apply(group, &persist);
             }
             if store.save(&mut batch).is_err() {
                 return (model, next);
@@ -142,7 +142,7 @@ fn records_go_on_in_the_place_of_an_unfinished_one() {
     save(&mut store, &mut model, 1, &entries(1, 1, vec![entry(1, vec![1; 100])]));
     disk.stop_after(1);
     let mut batch = Batch::default();
-    batch.persist(1, &entries(1, 2, vec![entry(1, vec![2; 900])]), 0);
+    batch.persist(1, &entries(1, 2, vec![entry(1, vec![2; 900])]));
     store.save(&mut batch).expect_err("the simulated machine crashes");
     let mut sectors = 0;
     disk.cut_power(|| {

@@ -117,9 +117,9 @@ fn run(seed: u64, folder: &Scarce, ending: Ending) {
     let (mut store, mut batch) = (folder.store(), Batch::default());
     for step in 0..80 {
         let (group, persist) = next_change(&mut rng, step, &model);
-        batch.persist(group, &persist, 0);
+        batch.persist(group, &persist);
         match store.save(&mut batch) {
-            Ok(()) => model.apply(group, &persist, 0),
+            Ok(()) => model.apply(group, &persist),
             Err(error) => assert!(error.to_string().contains("file descriptor"), "{error}"),
         }
         assert_eq!(store.save(&mut batch), Ok(()), "the store stays usable");
@@ -159,7 +159,7 @@ fn any_other_failure_of_an_open_or_a_directory_sync_is_final() {
     // The first save checks the files, creates a segment and a manifest, and syncs the directory after each.
     for first in 0..7 {
         let (mut store, mut batch) = (Scarce::new(first..first + 1, EIO).store(), Batch::default());
-        batch.persist(1, &entries(1, 1, vec![entry(1, vec![1])]), 0);
+        batch.persist(1, &entries(1, 1, vec![entry(1, vec![1])]));
         let error = store.save(&mut batch).expect_err("the disk fails");
         assert_eq!(store.save(&mut batch), Err(error));
     }

@@ -17,11 +17,11 @@ fn a_failed_write_is_final() {
             false => disk.fail_sync(),
         }
         let mut batch = Batch::default();
-        batch.persist(1, &entries(1, 2, vec![entry(1, vec![2; 10])]), 0);
+        batch.persist(1, &entries(1, 2, vec![entry(1, vec![2; 10])]));
         let error = store.save(&mut batch).expect_err("the disk fails");
         assert!(error.to_string().starts_with("cannot write disk/log-1: "), "{error}");
         disk.set_full(false);
-        batch.persist(1, &entries(1, 2, vec![entry(1, vec![3; 10])]), 0);
+        batch.persist(1, &entries(1, 2, vec![entry(1, vec![3; 10])]));
         assert_eq!(
             store.save(&mut batch),
             Err(error.clone()),
@@ -47,7 +47,7 @@ fn a_sync_that_fails_while_opening_is_made_up_for() {
     save(&mut store, &mut model, 1, &entries(1, 1, vec![entry(1, vec![1; 10])]));
     disk.stop_after(1);
     let mut batch = Batch::default();
-    batch.persist(1, &entries(1, 2, vec![entry(1, vec![2; 10])]), 0);
+    batch.persist(1, &entries(1, 2, vec![entry(1, vec![2; 10])]));
     store.save(&mut batch).expect_err("the process ends");
     disk.set_full(false);
     disk.pin_cache();
@@ -69,10 +69,10 @@ fn damage_that_a_save_finds_ends_the_store() {
         .expect("it is there");
     let mut batch = Batch::default();
     let error = (1..400).find_map(|index| {
-        batch.persist(1, &entries(1, index, vec![entry(1, vec![1; 200])]), 0);
+        batch.persist(1, &entries(1, index, vec![entry(1, vec![1; 200])]));
         let error = store.save(&mut batch).err();
         if index % 10 == 0 && error.is_none() {
-            batch.persist(1, &snapshot(1, index, vec![]), 0);
+            batch.persist(1, &snapshot(1, index, vec![]));
             return store.save(&mut batch).err();
         }
         error
@@ -110,13 +110,13 @@ fn what_cannot_follow_is_refused_and_changes_nothing() {
     ];
     let mut batch = Batch::default();
     for persist in &wrong {
-        batch.persist(2, &entries(1, 1, vec![]), 0);
-        batch.persist(1, persist, 0);
+        batch.persist(2, &entries(1, 1, vec![]));
+        batch.persist(1, persist);
         let error = store.save(&mut batch).expect_err("it does not fit");
         assert!(matches!(error, Error::Refused(_)), "{persist:?}: {error}");
     }
-    batch.persist(1, &entries(2, 4, vec![]), 0);
-    batch.persist(1, &entries(2, 4, vec![]), 0);
+    batch.persist(1, &entries(2, 4, vec![]));
+    batch.persist(1, &entries(2, 4, vec![]));
     assert_eq!(
         store.save(&mut batch),
         Err(Error::Refused("group 1 is in the batch twice".into()))

@@ -63,7 +63,7 @@ pub fn expected() -> Model {
         match step {
             Step::Save(changes) => changes
                 .iter()
-                .for_each(|(group, persist, commit)| model.apply(*group, persist, *commit)),
+                .for_each(|(group, persist, commit)| model.apply(*group, &with_commit(persist.clone(), *commit))),
             Step::Drop(group) => drop(model.0.remove(&group)),
         }
     }
@@ -108,9 +108,9 @@ fn write_fixtures() {
         for step in history() {
             match step {
                 Step::Save(changes) => {
-                    changes
-                        .iter()
-                        .for_each(|(group, persist, commit)| batch.persist(*group, persist, *commit));
+                    changes.iter().for_each(|(group, persist, commit)| {
+                        batch.persist(*group, &with_commit(persist.clone(), *commit))
+                    });
                     store.save(&mut batch).unwrap();
                 }
                 Step::Drop(group) => store.drop_group(group).unwrap(),
@@ -121,7 +121,7 @@ fn write_fixtures() {
         } else {
             // The power fails when three sectors of one more record are on disk.
             disk.stop_after(1);
-            batch.persist(2, &entries(6, 3, vec![entry(6, vec![3; 600])]), 1);
+            batch.persist(2, &with_commit(entries(6, 3, vec![entry(6, vec![3; 600])]), 1));
             store.save(&mut batch).unwrap_err();
             let mut fates = [Fate::Kept; 3].into_iter();
             disk.cut_power(|| fates.next().unwrap_or(Fate::Lost));

@@ -22,7 +22,7 @@ fn grow(directory: &Path) {
     store.load(9).unwrap();
     for index in 1..=6 {
         let mut batch = Batch::default();
-        batch.persist(9, &entries(1, index, vec![entry(1, vec![1; 3000])]), 0);
+        batch.persist(9, &entries(1, index, vec![entry(1, vec![1; 3000])]));
         store.save(&mut batch).unwrap();
     }
     store.close().unwrap();

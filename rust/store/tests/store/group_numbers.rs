@@ -15,7 +15,7 @@ fn run(disk: &Disk, config: &Config, loaded: u64, saved: u64) -> Result<(), Erro
         while let Some(work) = raft.take_work(now_ms) {
             if let Some(change) = work.persist {
                 let mut batch = Batch::default();
-                batch.persist(saved, &change, raft.status().commit_index);
+                batch.persist(saved, &change);
                 store.save(&mut batch)?;
             }
             raft.work_done(now_ms);

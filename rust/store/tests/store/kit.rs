@@ -29,10 +29,10 @@ pub fn open(disk: &Disk) -> Result<Store<Disk>, Error> {
 pub struct Model(pub BTreeMap<u64, Restored>);
 
 impl Model {
-    pub fn apply(&mut self, group: u64, persist: &Persist, commit_index: Index) {
+    pub fn apply(&mut self, group: u64, persist: &Persist) {
         let state = self.0.entry(group).or_default();
         state.hard_state = persist.hard_state;
-        state.commit_index = commit_index;
+        state.commit_index = persist.commit_index;
         if let Some(snapshot) = &persist.snapshot {
             let gone = (snapshot.index - base(state)) as usize;
             state.entries.drain(..gone.min(state.entries.len()));
@@ -76,6 +76,7 @@ pub fn entries(term: Term, from: Index, entries: Vec<Entry>) -> Persist {
         },
         snapshot: None,
         log: Some(LogDelta { from, entries }),
+        ..Persist::default()
     }
 }
 
@@ -93,7 +94,30 @@ pub fn snapshot(term: Term, index: Index, data: Vec<u8>) -> Persist {
     }
 }
 
-/// Any change that fits behind `state`.
+pub fn with_commit(persist: Persist, commit_index: Index) -> Persist {
+    Persist {
+        commit_index,
+        ..persist
+    }
+}
+
+/// Like [`change`], with a commit index somewhere in the log.
+pub fn committing_change(rng: &mut SmallRng, state: &Restored) -> Persist {
+    let (persist, mut after) = (change(rng, state), Model([(0, state.clone())].into()));
+    after.apply(0, &persist);
+    let last_index = after
+        .0
+        .get(&0)
+        .map_or(0, |after| base(after) + after.entries.len() as Index);
+    with_commit(
+        persist,
+        last_index
+            .saturating_sub(rng.random_range(0..9))
+            .max(state.commit_index),
+    )
+}
+
+/// Any change that fits behind `state`, and leaves its committed entries.
 pub fn change(rng: &mut SmallRng, state: &Restored) -> Persist {
     let (base, term) = (base(state), state.hard_state.term + rng.random_range(0..2));
     let last_index = base + state.entries.len() as Index;
@@ -125,16 +149,17 @@ pub fn change(rng: &mut SmallRng, state: &Restored) -> Persist {
         },
         snapshot,
         log: rng.random::<bool>().then(|| LogDelta {
-            from: rng.random_range(base + 1..=last_index.max(base) + 1),
+            from: rng.random_range(base.max(state.commit_index) + 1..=last_index.max(base) + 1),
             entries: (0..rng.random_range(0..6)).map(|_| entry(rng)).collect(),
         }),
+        ..Persist::default()
     }
 }
 
 /// Saves one change.
 pub fn save(store: &mut Store<Disk>, model: &mut Model, group: u64, persist: &Persist) {
     let mut batch = Batch::default();
-    batch.persist(group, persist, 0);
+    batch.persist(group, persist);
     store.save(&mut batch).expect("the disk works");
-    model.apply(group, persist, 0);
+    model.apply(group, persist);
 }

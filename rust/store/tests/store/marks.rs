@@ -11,7 +11,7 @@ use crate::kit::*;
 
 fn save(store: &mut Store, change: &Persist) {
     let mut batch = Batch::default();
-    batch.persist(1, change, 0);
+    batch.persist(1, change);
     store.save(&mut batch).unwrap();
 }
 

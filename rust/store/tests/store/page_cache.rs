@@ -29,7 +29,7 @@ fn killed_writer(records: u64, operation: u64) -> Disk {
     save_snapshots(&mut store, &mut Model::default(), records);
     disk.stop_after(operation);
     let mut batch = Batch::default();
-    batch.persist(2, &entries(1, 1, vec![entry(1, vec![7; 900])]), 0);
+    batch.persist(2, &entries(1, 1, vec![entry(1, vec![7; 900])]));
     let _ = store.save(&mut batch); // most saves need fewer operations
     disk.set_full(false);
     disk

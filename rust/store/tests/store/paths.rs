@@ -15,7 +15,7 @@ fn append(store: &mut Store, count: u64) -> Result<(), Error> {
     (0..count).try_for_each(|_| {
         let mut batch = Batch::default();
         let index = store.last_record() + 1;
-        batch.persist(1, &entries(1, index, vec![entry(1, vec![7; 3000])]), 0);
+        batch.persist(1, &entries(1, index, vec![entry(1, vec![7; 3000])]));
         store.save(&mut batch)
     })
 }

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use pontoon_core::Index;
 use pontoon_store::{Batch, Error, Options, Store, check};
 
-use crate::kit::{activate_mutant, entries, entry, snapshot};
+use crate::kit::{activate_mutant, entries, entry, snapshot, with_commit};
 
 fn folder(name: &str) -> PathBuf {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}", std::process::id()));
@@ -31,13 +31,12 @@ fn child_saves_until_it_is_killed() {
     for index in base + restored.entries.len() as Index + 1.. {
         batch.persist(
             1,
-            &entries(1, index, vec![entry(1, index.to_le_bytes().repeat(50))]),
-            index,
+            &with_commit(entries(1, index, vec![entry(1, index.to_le_bytes().repeat(50))]), index),
         );
-        batch.persist(2, &entries(index, 1, vec![]), 0);
+        batch.persist(2, &entries(index, 1, vec![]));
         store.save(&mut batch).expect("the disk works");
         if index % 100 == 0 {
-            batch.persist(1, &snapshot(1, index - 50, vec![]), index);
+            batch.persist(1, &with_commit(snapshot(1, index - 50, vec![]), index));
             store.save(&mut batch).expect("the disk works");
         }
         writeln!(out, "saved {index}").expect("somebody listens");
@@ -101,8 +100,8 @@ fn a_report_has_a_line_for_each_group() {
     let folder = folder("report");
     let mut store = Store::open(&folder, OPTIONS).expect("nobody has it");
     let mut batch = Batch::default();
-    batch.persist(1, &entries(3, 1, vec![entry(3, vec![1; 8]); 5]), 4);
-    batch.persist(7, &snapshot(2, 9, vec![1]), 0);
+    batch.persist(1, &with_commit(entries(3, 1, vec![entry(3, vec![1; 8]); 5]), 4));
+    batch.persist(7, &snapshot(2, 9, vec![1]));
     store.save(&mut batch).expect("the disk works");
     store.close().expect("the disk works");
     let report = check(&folder).expect("in order").to_string();

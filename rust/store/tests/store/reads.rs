@@ -47,12 +47,12 @@ fn reads_and_outlines_agree_with_the_saved_changes() {
         for _ in 0..300 {
             let group = rng.random_range(1..=3);
             let before = model.0.get(&group).cloned().unwrap_or_default();
-            let (persist, mut batch) = (change(rng, &before), Batch::default());
-            let commit_index = before.snapshot.map_or(0, |snapshot| snapshot.index) + rng.random_range(0..9);
+            let (persist, mut batch) = (committing_change(rng, &before), Batch::default());
+            let commit_index = persist.commit_index;
             store.keep_from(group, commit_index.saturating_sub(rng.random_range(0..20)));
-            batch.persist(group, &persist, commit_index);
+            batch.persist(group, &persist);
             store.save(&mut batch).unwrap();
-            model.apply(group, &persist, commit_index);
+            model.apply(group, &persist);
             if seed % 2 == 1 && store.last_record().is_multiple_of(7) {
                 store.shrink().unwrap();
             }
@@ -137,7 +137,7 @@ fn a_read_skips_the_data_of_other_groups() {
     for index in 1..=10 {
         let mut batch = Batch::default();
         for group in 1..=20 {
-            batch.persist(group, &entries(1, index, vec![entry(1, vec![1; 100])]), 0);
+            batch.persist(group, &entries(1, index, vec![entry(1, vec![1; 100])]));
         }
         store.save(&mut batch).unwrap();
     }
@@ -151,7 +151,7 @@ fn a_read_is_bounded_and_rejects_any_flipped_bit() {
     let mut store = Store::open(&directory, pontoon_store::Options::default()).unwrap();
     for index in 1..=3 {
         let mut batch = Batch::default();
-        batch.persist(1, &entries(1, index, vec![entry(1, vec![index as u8; 40_000])]), 0);
+        batch.persist(1, &entries(1, index, vec![entry(1, vec![index as u8; 40_000])]));
         store.save(&mut batch).unwrap();
     }
     let read = |first, max_bytes| store.locate(1, first..=3, max_bytes).unwrap().unwrap().read();
@@ -180,11 +180,11 @@ fn a_locator_finds_entries_while_another_thread_moves_them() {
     let mut store = Store::open(&directory, pontoon_store::Options { segment_bytes: 8192 }).unwrap();
     let (locator, mut batch) = (store.locator(), Batch::default());
     let all: Vec<_> = (1..=5).map(numbered).collect();
-    batch.persist(1, &entries(1, 1, all.clone()), 0);
+    batch.persist(1, &entries(1, 1, all.clone()));
     store.save(&mut batch).unwrap();
     let writer = std::thread::spawn(move || {
         for index in 1..=100 {
-            batch.persist(2, &snapshot(1, index, vec![7; 3000]), 0);
+            batch.persist(2, &snapshot(1, index, vec![7; 3000]));
             store.save(&mut batch).unwrap();
         }
     });

@@ -91,8 +91,8 @@ fn keep_and_change(rng: &mut SmallRng, store: &mut Store<Disk>, model: &mut Mode
         for &group in &active {
             let persist = change(rng, &model.0.get(&group).cloned().unwrap_or_default());
             store.keep_from(group, 1);
-            batch.persist(group, &persist, 0);
-            model.apply(group, &persist, 0);
+            batch.persist(group, &persist);
+            model.apply(group, &persist);
         }
         store.save(&mut batch).unwrap();
     }

@@ -15,7 +15,7 @@ const LONG: usize = 3000;
 
 fn append(store: &mut Store<impl Folder>, group: u64, index: u64, bytes: usize) -> Result<(), Error> {
     let mut batch = Batch::default();
-    batch.persist(group, &entries(1, index, vec![entry(1, vec![7; bytes])]), 0);
+    batch.persist(group, &entries(1, index, vec![entry(1, vec![7; bytes])]));
     store.save(&mut batch)
 }
 

@@ -38,6 +38,15 @@ impl Change {
     pub(crate) fn is_carrier(&self) -> bool {
         self.steps.is_empty() && self.transition == Transition::Explicit && self.context.starts_with(MAGIC)
     }
+
+    /// Whether this stored change may stand for no entry of the log. A server stores its identity in such a
+    /// placeholder after its last entry. A storage that has encrypted the context gets `true` for every carrier.
+    #[doc(hidden)] // for the store
+    #[must_use]
+    pub fn may_be_placeholder(&self) -> bool {
+        let has_shape = self.steps.is_empty() && self.transition == Transition::Explicit;
+        has_shape && !matches!(open_context(&self.context), Some((_, Some(_))))
+    }
 }
 
 impl Entry {
@@ -96,7 +105,11 @@ fn open(entry: &Entry) -> Option<(Stamp, Option<Payload>)> {
     let Payload::Change(change) = &entry.payload else {
         return None;
     };
-    let mut rest = change.context.strip_prefix(MAGIC)?;
+    open_context(&change.context)
+}
+
+fn open_context(context: &[u8]) -> Option<(Stamp, Option<Payload>)> {
+    let mut rest = context.strip_prefix(MAGIC)?;
     let server = number(&mut rest)?;
     let (credentials, mut rest) = Credentials::decode(rest)?;
     let payload = match take(&mut rest)? {

@@ -74,7 +74,7 @@ impl Disk {
         });
         let record = store.last_record() + 1;
         let mut batch = Batch::default();
-        batch.persist(GROUP, &persist, 0);
+        batch.persist(GROUP, &persist);
         store.save(&mut batch).expect("the device works");
         self.writing = Some(Writing { persist, record });
     }
@@ -180,7 +180,10 @@ impl Disk {
     /// Reads the disk again. Returns the number of the last record.
     fn recover(&mut self) -> Result<u64, Error> {
         let store = Store::open_in(self.device.clone(), OPTIONS)?;
-        self.contents = Contents(store.load(GROUP)?);
+        self.contents = Contents(Restored {
+            commit_index: 0, // `restore` decides what a start finds of it
+            ..store.load(GROUP)?
+        });
         let last_record = store.last_record();
         self.store = Some(store);
         Ok(last_record)
@@ -202,6 +205,7 @@ impl Disk {
             hard_state: self.contents.0.hard_state,
             snapshot: None,
             log: Some(LogDelta { from, entries }),
+            ..Persist::default()
         });
         self.sync();
         Found::Entries
@@ -219,6 +223,7 @@ impl Disk {
                 from,
                 entries: stored.entries,
             }),
+            ..Persist::default()
         });
         self.sync();
     }
@@ -232,6 +237,7 @@ impl Disk {
                 from,
                 entries: Vec::new(),
             }),
+            ..Persist::default()
         });
         self.sync();
     }

@@ -33,6 +33,7 @@ fn batch(rng: &mut SmallRng, contents: &Contents) -> Persist {
             from: rng.random_range(base + 1..=last_index.max(base) + 1),
             entries,
         }),
+        ..Persist::default()
     }
 }
 
