@@ -15,10 +15,12 @@ pub(crate) enum Mutant {
     TrustsWhatItFinds,
     TrustsPageCache,
     KeepsFailedBlocks,
+    ReplacesCommitted,
+    TrustsOutdatedServer,
 }
 
 /// Name and meaning of every mutant, in the order of the variants.
-pub const ALL: [(&str, &str); 9] = [
+pub const ALL: [(&str, &str); 11] = [
     ("store-trusts-records", "rule 8: a record's digest is not checked"),
     ("store-never-syncs", "rule 7: a write counts as durable without a sync"),
     (
@@ -48,6 +50,14 @@ pub const ALL: [(&str, &str); 9] = [
     (
         "store-keeps-failed-blocks",
         "rule 7: the blocks that a failed write has allocated are used again",
+    ),
+    (
+        "store-replaces-committed",
+        "§5.4: a change may replace a committed entry",
+    ),
+    (
+        "store-trusts-outdated-server",
+        "§5.4: a server that does not know the stored log may save",
     ),
 ];
 

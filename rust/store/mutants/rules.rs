@@ -6,7 +6,7 @@ mod right;
 
 use std::io;
 
-use pontoon_core::HardState;
+use pontoon_core::{HardState, Index, LogEnd};
 
 use crate::files::{File, Folder};
 use crate::mutant::{Mutant, on};
@@ -62,4 +62,12 @@ pub(crate) fn next_offset(end: usize, unfinished_end: usize) -> usize {
 
 pub(crate) fn may_follow(new: HardState, old: HardState) -> bool {
     on(Mutant::ForgetsVotes) || right::may_follow(new, old)
+}
+
+pub(crate) fn keeps_committed(from: Index, committed: Index) -> bool {
+    on(Mutant::ReplacesCommitted) || right::keeps_committed(from, committed)
+}
+
+pub(crate) fn knows_log(follows: LogEnd, stored: [LogEnd; 2]) -> bool {
+    on(Mutant::TrustsOutdatedServer) || right::knows_log(follows, stored)
 }

@@ -38,7 +38,7 @@ pub enum Error {
         error: String,
     },
     /// The write was rejected, for example because it would lower the stored term, leave a gap in the
-    /// log, or replace a log that was never loaded. Nothing was changed.
+    /// log, or replace a committed entry. Nothing was changed.
     Refused(String),
     /// The batch is too large to be written as one record. Nothing was changed.
     TooLarge {

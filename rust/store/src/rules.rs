@@ -3,7 +3,7 @@
 
 use std::io;
 
-use pontoon_core::HardState;
+use pontoon_core::{HardState, Index, LogEnd};
 
 use crate::files::{File, Folder};
 
@@ -62,4 +62,14 @@ pub(crate) fn next_offset(end: usize, _unfinished_end: usize) -> usize {
 /// says otherwise is mistaken, and would vote twice.
 pub(crate) fn may_follow(new: HardState, old: HardState) -> bool {
     new.term > old.term || new.term == old.term && (old.voted_for.is_none() || new.voted_for == old.voted_for)
+}
+
+/// Raft paper, §5.4: a committed entry is never replaced. `from` is the first index that changes, or 0 for none.
+pub(crate) fn keeps_committed(from: Index, committed: Index) -> bool {
+    from == 0 || from > committed
+}
+
+/// A server must know the stored log. Otherwise it could vote or append as if it had not acknowledged its end.
+pub(crate) fn knows_log(follows: LogEnd, stored: [LogEnd; 2]) -> bool {
+    stored.contains(&follows)
 }

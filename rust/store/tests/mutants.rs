@@ -6,6 +6,8 @@ use std::process::Command;
 
 use pontoon_store::mutant::ALL;
 
+#[path = "store/committed.rs"]
+mod committed;
 #[path = "store/crashes.rs"]
 mod crashes;
 #[path = "store/damage.rs"]
@@ -20,7 +22,7 @@ mod page_cache;
 mod processes;
 
 /// The bug, and the tests that notice it.
-const NOTICED: [(&str, &str); 9] = [
+const NOTICED: [(&str, &str); 11] = [
     (
         "store-trusts-records",
         "damage::every_byte_flipped_or_zeroed_is_refused_or_cuts_the_last_record",
@@ -53,6 +55,14 @@ const NOTICED: [(&str, &str); 9] = [
     (
         "store-keeps-failed-blocks",
         "page_cache::writes_survive_a_failed_sync_whose_pages_cannot_be_evicted",
+    ),
+    (
+        "store-replaces-committed",
+        "committed::no_change_replaces_a_committed_entry",
+    ),
+    (
+        "store-trusts-outdated-server",
+        "committed::servers_from_any_outdated_state_lose_no_acknowledged_write",
     ),
 ];
 

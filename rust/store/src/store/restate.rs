@@ -70,6 +70,7 @@ impl<F: Folder> Store<F> {
                 copy.bytes = copy.batch.record().0.len() as u64;
             }
         }
+        copy.batch.finish_checked()?; // a copy that lacks something must not replace the original
         Ok(copy)
     }
 

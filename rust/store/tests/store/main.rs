@@ -3,6 +3,7 @@
 mod access;
 mod bit_errors;
 mod charged_bytes;
+mod committed;
 mod copies;
 mod crashes;
 mod damage;

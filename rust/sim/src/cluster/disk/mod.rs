@@ -60,6 +60,16 @@ pub(crate) struct Disk {
     writing: Option<Writing>,
 }
 
+/// The store's guards see each change of a correct core, which shows that they reject none. They would hide a
+/// mutant of the core from the invariants.
+fn as_saved(persist: &Persist) -> Persist {
+    let mut saved = persist.clone();
+    if cfg!(feature = "mutants") {
+        (saved.commit_index, saved.follows) = (0, None);
+    }
+    saved
+}
+
 impl Disk {
     pub(crate) fn contents(&self) -> &Contents {
         &self.contents
@@ -74,7 +84,7 @@ impl Disk {
         });
         let record = store.last_record() + 1;
         let mut batch = Batch::default();
-        batch.persist(GROUP, &persist);
+        batch.persist(GROUP, &as_saved(&persist));
         store.save(&mut batch).expect("the device works");
         self.writing = Some(Writing { persist, record });
     }
@@ -230,15 +240,9 @@ impl Disk {
 
     /// Loses the entries from `from` on, which no disk may do.
     pub(super) fn lose(&mut self, from: Index) {
-        self.write(Persist {
-            hard_state: self.contents.0.hard_state,
-            snapshot: None,
-            log: Some(LogDelta {
-                from,
-                entries: Vec::new(),
-            }),
-            ..Persist::default()
-        });
-        self.sync();
+        let mut contents = self.contents.clone();
+        contents.0.entries.truncate((from - contents.base() - 1) as usize);
+        contents.0.commit_index = self.commit_index;
+        self.mount(contents);
     }
 }
