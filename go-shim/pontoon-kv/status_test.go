@@ -1,6 +1,8 @@
 package main
 
 import (
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -41,4 +43,45 @@ func TestHealthyMetricAgreesWithHealthPath(t *testing.T) {
 			t.Errorf("%+v: /metrics lacks the histogram of the saves", state)
 		}
 	}
+}
+
+// listenAsReleaseBefore020 returns the address of a server whose first reply is a frame without checks.
+func (c *cluster) listenAsReleaseBefore020() string {
+	listener, err := net.Listen("tcp", free(c.T))
+	c.must(err)
+	c.Cleanup(func() { listener.Close() })
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			_, _ = conn.Write([]byte{0: 2, 4: 1, 12: 1, 21: 'h', 22: 'i'})
+			_, _ = io.Copy(io.Discard, conn)
+			conn.Close()
+		}
+	}()
+	return listener.Addr().String()
+}
+
+// The other voters are a majority, so no fault gives the upgrade step.
+func TestLeaderWarnsOfAMemberWithAnOldRelease(t *testing.T) {
+	c, log, db := &cluster{T: t}, &storage.Memory{}, newDatabase()
+	own, old := free(t), c.listenAsReleaseBefore020()
+	c.must(raft.Bootstrap(log, raft.Member{ID: 1, Address: own}, raft.Member{ID: 2, Address: old, Learner: true}))
+	tcp, err := transport.Listen(transport.Options{ID: 1, Address: own, InsecurePlainText: true})
+	c.must(err)
+	defer tcp.Close()
+	node, err := raft.New(raft.Config{ID: 1, SnapshotDir: t.TempDir()}, db, log, tcp.Group(1))
+	c.must(err)
+	defer node.Close()
+	s := &server{node: node, db: db, health: node.Health, located: make(chan struct{})}
+	close(s.located)
+	c.until("/health gives the step in a warning", func() bool {
+		response := httptest.NewRecorder()
+		s.statusHandler().ServeHTTP(response, httptest.NewRequest("GET", "/health", nil))
+		body := response.Body.String()
+		return response.Code == http.StatusOK && strings.HasPrefix(body, "warning: no reply from server 2 at "+old) &&
+			strings.Contains(body, "before 0.2.0: stop all servers, upgrade them")
+	})
 }

@@ -191,6 +191,14 @@ func (r *replica) describeSilent() string {
 	return r.describeLinks(func(l link) bool { return l.isSilent })
 }
 
+// ReleaseWarning names the servers that the transport rejects for their release, with the remedy, or returns "".
+func (i *internals) ReleaseWarning() string {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	clause := i.replica.describeLinks(func(l link) bool { return errors.Is(l.failure, transporterr.ErrUpgrade) })
+	return strings.TrimPrefix(clause, ": ")
+}
+
 func (r *replica) describeLinks(isDown func(link) bool) string {
 	var silent []string
 	for _, l := range r.links {

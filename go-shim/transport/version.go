@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"pontoon.dev/go-shim/internal/transporterr"
 )
 
 // versions is the range of protocol versions that a server works with. README.md lists them.
@@ -19,12 +21,10 @@ func decodeVersions(field uint64) versions {
 	return versions{oldest: uint32(field >> 32), newest: uint32(field)}
 }
 
-const upgradeStep = "stop all servers, upgrade them to the same release, and then start them again"
-
 var (
 	// errOldRelease is a connection whose first frame has no check of its length. A release before 0.2.0 adds that
 	// check to its replies only if the handshake asks for it.
-	errOldRelease = errors.New("transport: the other server runs a release before 0.2.0: " + upgradeStep)
+	errOldRelease = fmt.Errorf("transport: the other server runs a release before 0.2.0: %w", transporterr.ErrUpgrade)
 	errVersions   = errors.New("transport: the other server's release cannot work with this one")
 )
 
@@ -33,8 +33,8 @@ func (v versions) check(other versions) error {
 	if max(v.oldest, other.oldest) <= min(v.newest, other.newest) {
 		return nil
 	}
-	return fmt.Errorf("%w (it speaks the protocol versions %d to %d, and this one %d to %d): %s",
-		errVersions, other.oldest, other.newest, v.oldest, v.newest, upgradeStep)
+	return fmt.Errorf("%w (it speaks the protocol versions %d to %d, and this one %d to %d): %w",
+		errVersions, other.oldest, other.newest, v.oldest, v.newest, transporterr.ErrUpgrade)
 }
 
 // checkFirstReply takes the result of reading a connection's first frame, and returns why that connection must end.

@@ -15,6 +15,8 @@ import (
 	"time"
 )
 
+const upgradeStep = "stop all servers, upgrade them to the same release, and then start them again"
+
 // laterReleases says for some ranges of versions whether this release works with them.
 var laterReleases = map[versions]bool{{0, 1}: true, {0, 7}: true, {1, 2}: true, {2, 2}: false, {3, 9}: false}
 
