@@ -15,11 +15,11 @@ func (n *Node) StartChange(nowMS uint64, change *Change, onlyCaughtUp bool) (Sta
 	return startedOf(&started), stepOf(&step), n.errorOf(status)
 }
 
-// ApplyChange calls pontoon_apply_change for the membership change that Apply returned last. Apply
+// ApplyChange calls pontoon_decide_change for the membership change that Apply returned last. Apply
 // returns nothing more until then. The error is ErrOutOfRange if no change is waiting.
 func (n *Node) ApplyChange(nowMS uint64, accepted bool) (Step, error) {
 	step := newStep()
-	status := C.pontoon_apply_change(n.handle, C.uint64_t(nowMS), flag(accepted), &step)
+	status := C.pontoon_decide_change(n.handle, C.uint64_t(nowMS), flag(accepted), &step)
 	return stepOf(&step), n.errorOf(status)
 }
 

@@ -17,8 +17,7 @@ pub enum Payload {
     /// [`Profile::Service`](crate::Profile::Service), so that entries of older terms commit (§8).
     /// It has nothing for the state machine to apply.
     Noop,
-    /// A membership change (§6). The application calls
-    /// [`Raft::apply_change`](crate::Raft::apply_change) when it applies the entry.
+    /// A membership change (§6). It takes effect when [`Raft::next_apply`](crate::Raft::next_apply) returns it.
     Change(Arc<Change>),
 }
 

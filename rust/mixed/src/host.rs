@@ -2,6 +2,7 @@
 
 use super::raft::{Apply, Config, Index, Outgoing, Payload, Raft, ReceiveError, Restored, Role};
 use super::testhost::{Batch, Disk, Step};
+use super::{DECIDE_CHANGE, ENABLE_CHANGE_DECISIONS};
 use crate::history::History;
 use crate::server::{Input, Packet, Server, Settings, decode, encode};
 
@@ -36,10 +37,11 @@ pub fn start(settings: Settings, disk: Option<&[u8]>, seed: u64, now_ms: u64) ->
         entries,
         commit_index,
     };
-    let raft = Raft::restore(config, stored.clone(), now_ms);
+    let mut raft = Raft::restore(config, stored.clone(), now_ms).expect("each core starts on the other's disk");
+    ENABLE_CHANGE_DECISIONS(&mut raft);
     Box::new(Host {
         settings,
-        raft: raft.expect("each core starts on the other's disk"),
+        raft,
         disk: Disk(stored),
         batch: None,
         applied_index: 0,
@@ -121,7 +123,7 @@ impl Host {
 
     /// Finishes the membership change in progress, or else takes the next entries.
     fn apply(&mut self, now_ms: u64, history: &mut History) {
-        if let Some(members) = self.raft.apply_change(now_ms, self.accepts_change) {
+        if let Some(members) = DECIDE_CHANGE(&mut self.raft, now_ms, self.accepts_change) {
             return history.record_members(self.applied_index, decode(&encode(members)));
         }
         match self.raft.next_apply(1000) {

@@ -92,9 +92,10 @@ pub fn work(raft: &mut Raft, disk: &mut Disk, now_ms: u64) -> Vec<Outgoing> {
 
 /// Takes all that is ready for the state machine, which `accepts` every membership change or none.
 pub fn apply(raft: &mut Raft, now_ms: u64, accepts: bool) -> Vec<Apply> {
+    raft.enable_change_decisions();
     let next = || {
         let apply = raft.next_apply(usize::MAX)?;
-        raft.apply_change(now_ms, accepts);
+        raft.decide_change(now_ms, accepts);
         Some(apply)
     };
     std::iter::from_fn(next).collect()

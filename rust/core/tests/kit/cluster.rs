@@ -407,7 +407,7 @@ impl Cluster {
         while let Some(apply) = self.node(id).raft.as_mut().and_then(|raft| raft.next_apply(usize::MAX)) {
             self.say(format!("  {id} applies {}", prose::apply(&apply)));
             let raft = self.node(id).raft.as_mut().expect("it is up");
-            if let Some(members) = raft.apply_change(now_ms, accepts).map(prose::members) {
+            if let Some(members) = raft.decide_change(now_ms, accepts).map(prose::members) {
                 self.say(format!("  {id} has {members}"));
                 self.look(id);
                 self.settle(id);

@@ -51,5 +51,6 @@ mod stored_snapshot;
 mod transfer;
 mod transitions;
 mod traps;
+mod undecided_changes;
 mod upgrade;
 mod wipes;

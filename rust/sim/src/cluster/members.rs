@@ -54,7 +54,7 @@ impl Cluster {
     pub(crate) fn apply_change(&mut self, scenario: &mut Scenario, at: usize, accepted: bool) {
         self.oracle.settled(at);
         let handover = self.servers[at].handover;
-        let members = self.input(at, |raft, now_ms| raft.apply_change(now_ms, accepted).cloned());
+        let members = self.input(at, |raft, now_ms| raft.decide_change(now_ms, accepted).cloned());
         let is_voter = |id: NodeId| members.as_ref().is_some_and(|members| members.is_voter(id));
         let server = &self.servers[at];
         if let Some(handover) = handover.filter(|_| is_voter(at as NodeId + 1)) {

@@ -203,7 +203,7 @@ impl World {
                 self.node(at).is_changing = false;
                 self.oracle.settled(at);
                 self.input(at, |raft, now_ms| {
-                    raft.apply_change(now_ms, true);
+                    raft.decide_change(now_ms, true);
                 })
             }
             Step::Snapshot(at) => self.snapshot(at),

@@ -102,6 +102,7 @@ var reasons = map[string]map[string]string{"lab": {
 	"repeats-read-numbers":        noService,
 	"keeps-replaced-read":         noService,
 	"snapshots-no-voters":         noIdentity,
+	"awaits-decision":             noMembers,
 	"accepts-other-voters":        noIdentity,
 	"counts-other-admission":      noIdentity,
 	"repeats-vote-for-new-disk":   noIdentity,

@@ -3,15 +3,15 @@
 //! serving, so this operator is cautious. The crate's README lists its guards, and `lost_disks` lifts them.
 
 mod endings;
+mod host_mistakes;
 mod outsiders;
 mod upgrade;
 
-use pontoon_core::{Bytes, Index, NodeId, Raft, Role, Term};
-use pontoon_testhost::apply;
+use pontoon_core::{Index, NodeId, Role, Term};
 
 use super::Scenario;
-use crate::cluster::{Cluster, Contents, IDENTITY};
-use crate::invariant::{SERVERS_MAX, liveness, name};
+use crate::cluster::{Cluster, Contents};
+use crate::invariant::{SERVERS_MAX, liveness};
 use crate::plan::Mistake;
 use outsiders::Outsiders;
 
@@ -53,11 +53,9 @@ impl Scenario {
         let members = self.members(cluster);
         let at = members.min_by_key(|member| (*member < at, *member)).expect("a member");
         let is_busy = self.storage.copy.is_some() || self.storage.outsiders.is_some();
+        self.try_host_mistakes(cluster, at);
         match mistake {
-            Mistake::SwapDirectories => {
-                self.swap_directories(cluster, at);
-                self.change_voters(cluster, at);
-            }
+            Mistake::SwapDirectories => self.swap_directories(cluster, at),
             _ if is_busy || !self.is_protected(cluster, at) => {}
             Mistake::RollBack => self.storage.copy = Some((at, cluster.servers[at].disk.copy())),
             Mistake::ForeignDirectory | Mistake::ForeignRequests | Mistake::SwapAddresses => {
@@ -163,36 +161,6 @@ impl Scenario {
         cluster.mount(at, disk, counts);
     }
 
-    /// A server that has the cluster's ID, and no snapshot, must not start with other initial voters. If it starts
-    /// with none, it must not store that membership (rule 106).
-    fn change_voters(&mut self, cluster: &mut Cluster, at: usize) {
-        let (disk, mut config) = (cluster.servers[at].disk.contents(), self.plan.setup.config(at, 0));
-        if cluster.servers[at].identity.stored.has_cluster_id && disk.base() == 0 && !config.voters.is_empty() {
-            config.voters.push(99);
-            let started = disk.start(config.clone(), Some(1), 0);
-            config.voters.clear();
-            let is_forgotten = disk.start(config, Some(1), 0).is_ok_and(snapshots_without_voters);
-            cluster.trace.storage_fault(at, "is given other voters");
-            cluster.check(IDENTITY.require(started.is_err(), || format!("{} starts with other voters", name(at))));
-            cluster.trace.storage_fault(at, "is given no voters");
-            cluster.check(IDENTITY.require(!is_forgotten, || {
-                format!("{} stores a snapshot without voters", name(at))
-            }));
-        }
-    }
-
-    /// A server must not start on another server's directory (rule 64).
-    fn swap_directories(&mut self, cluster: &mut Cluster, at: usize) {
-        let other = cluster.servers[(at + 1) % cluster.servers.len()].disk.contents();
-        if other.0.owner().is_some_and(|owner| owner != at as NodeId + 1) {
-            let started = other.start(self.plan.setup.config(at, 0), Some(1), 0);
-            cluster.trace.storage_fault(at, "is given the next server's directory");
-            cluster.check(IDENTITY.require(started.is_err(), || {
-                format!("{} starts on another server's directory", name(at))
-            }));
-        }
-    }
-
     pub(super) fn crash_for(&mut self, cluster: &mut Cluster, at: usize, down_us: u64) {
         self.troubles.down_us[at] = down_us;
         cluster.crash(self, at);
@@ -230,13 +198,6 @@ impl Scenario {
         }
         cluster.violation.is_none()
     }
-}
-
-/// Whether a server accepts a snapshot of its committed entries although it knows no voters.
-fn snapshots_without_voters(mut raft: Raft) -> bool {
-    apply(&mut raft, 0, true);
-    let taken = raft.snapshot(0, raft.status().delivered_index, Bytes::default());
-    taken.is_ok() && raft.status().snapshot_index > 0 && raft.members().voters.is_empty()
 }
 
 /// Whether a server has stored the cluster's ID and a record of the storage of `other`.
