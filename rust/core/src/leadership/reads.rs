@@ -36,6 +36,7 @@ impl Acks {
 pub(crate) struct Reader {
     /// The server that forwarded it and the ticket of its request; `None` for a local read.
     pub(crate) peer: Option<(NodeId, u64)>,
+    /// The number that the reader's server gave it.
     pub(crate) read: u64,
 }
 
@@ -81,15 +82,6 @@ pub(crate) struct Reads {
 }
 
 impl Reads {
-    /// Drops the leader's own read with this ID. The reads that followers have forwarded stay.
-    pub(crate) fn cancel_local(&mut self, read: u64) {
-        let is_other = |reader: &Reader| reader.peer.is_some() || reader.read != read;
-        self.waiting.retain(is_other);
-        if let Some(round) = &mut self.round {
-            round.readers.retain(is_other);
-        }
-    }
-
     /// Whether a read can be served without a round.
     pub(crate) fn has_lease(&self, now_ms: u64) -> bool {
         now_ms < self.lease_end_ms

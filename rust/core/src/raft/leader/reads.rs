@@ -7,6 +7,7 @@
 use crate::config::Profile;
 use crate::leadership::{Acks, Leadership, ReadRound, Reader, Reads};
 use crate::message::{Message, ReadIndex, ReadIndexReply};
+use crate::raft::host_reads::Route;
 use crate::raft::promise;
 use crate::raft::results::ReadState;
 use crate::raft::state::{Raft, RoleState};
@@ -46,45 +47,31 @@ impl Raft {
     /// ```
     pub fn read(&mut self, now_ms: u64, read: u64) {
         self.begin_input(now_ms, self.config.id);
-        if !self.outstanding_reads.insert(read) {
-            self.cancel_read(read);
-        }
         match self.leader() {
             Some(leader) if leader != self.config.id => {
                 let seq = self.next_seq();
                 let term = self.hard_state.term;
-                if let Some(dropped) = self.forwarded_reads.make_room() {
-                    self.outstanding_reads.remove(&dropped);
-                }
-                let read = self.forwarded_reads.begin(read);
+                let read = self.host_reads.begin(read, Route::Forwarded);
                 self.send(leader, seq, Message::ReadIndex(ReadIndex { term, read }));
             }
-            _ => self.add_read(Reader { peer: None, read }),
-        }
-    }
-
-    /// Drops the host's outstanding read with this ID. Its index may be too old for a later read (rule 105).
-    fn cancel_read(&mut self, read: u64) {
-        self.read_states.retain(|state| state.read != read);
-        self.forwarded_reads.cancel(read);
-        if let RoleState::Leader(leader) = &mut self.role {
-            leader.reads.cancel_local(read);
+            _ => {
+                let read = self.host_reads.begin(read, Route::Local);
+                self.add_read(Reader { peer: None, read });
+            }
         }
     }
 
     /// The results of [`read`](Raft::read) since the last call.
     #[must_use = "each result is returned only once"]
     pub fn take_reads(&mut self) -> Vec<ReadState> {
-        for state in &self.read_states {
-            self.outstanding_reads.remove(&state.read);
-        }
-        std::mem::take(&mut self.read_states)
+        let results = std::iter::from_fn(|| self.host_reads.take_result());
+        results.map(|(read, index)| ReadState { read, index }).collect()
     }
 
     /// Whether [`take_reads`](Raft::take_reads) would return a result.
     #[must_use]
     pub fn has_reads(&self) -> bool {
-        !self.read_states.is_empty()
+        self.host_reads.has_results()
     }
 
     pub(crate) fn on_read_index(&mut self, from: NodeId, ticket: u64, m: ReadIndex) {
@@ -95,9 +82,7 @@ impl Raft {
     }
 
     pub(crate) fn on_read_index_reply(&mut self, m: ReadIndexReply) {
-        if let Some(read) = self.forwarded_reads.finish(m.read) {
-            self.read_states.push(ReadState { read, index: m.index });
-        }
+        self.host_reads.finish(m.read, Route::Forwarded, m.index);
     }
 
     fn add_read(&mut self, reader: Reader) {
@@ -211,7 +196,7 @@ impl Raft {
 
     fn finish_read(&mut self, Reader { peer, read }: Reader, index: Option<Index>) {
         match peer {
-            None => self.read_states.push(ReadState { read, index }),
+            None => self.host_reads.finish(read, Route::Local, index),
             Some((peer, ticket)) => {
                 let term = self.hard_state.term;
                 let reply = ReadIndexReply { term, read, index };
