@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::NodeId;
+use crate::membership::SERVERS_MAX;
 
 /// Selects which extensions of Raft a server uses. Both profiles are equally safe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -142,6 +143,10 @@ impl Config {
         let is_fixed = self.profile == Profile::Lab;
         if is_fixed && self.voters.is_empty() {
             return fail("voters is empty: name every server of the cluster, this one included".into());
+        }
+        if self.voters.len() > SERVERS_MAX {
+            let count = self.voters.len();
+            return fail(format!("voters names {count} servers, the limit is {SERVERS_MAX}"));
         }
         let mut sorted = self.voters.clone();
         sorted.sort_unstable();

@@ -24,7 +24,7 @@ use pontoon_core::{Credentials, Entry, Envelope, Label, Message, Payload};
 use serde::{Deserialize, Serialize};
 
 use crate::abi::{PONTOON_COMMAND_BYTES_MAX, PONTOON_MESSAGE_BYTES_MAX};
-use crate::failure::Failure;
+use crate::failure::{Failure, check_size};
 
 /// Version of the message encoding. A later version must still read this one.
 pub(crate) const MESSAGE_VERSION: u8 = 2;
@@ -106,13 +106,7 @@ fn unknown_version(found: u8) -> Failure {
 
 /// Reads one whole message.
 pub(crate) fn decode_message(bytes: &[u8]) -> Result<Envelope, Failure> {
-    if bytes.len() > LIMIT {
-        return Err(Failure::TooLarge {
-            what: "the message",
-            len: bytes.len(),
-            max: LIMIT,
-        });
-    }
+    check_size("the message", bytes.len(), LIMIT)?;
     let (&version, body) = bytes
         .split_first()
         .ok_or_else(|| Failure::Decode("the message is empty".into()))?;
@@ -168,14 +162,7 @@ fn limit_command(entry: &Entry) -> Result<(), Failure> {
 
 /// Whether a command can be sent in a message.
 pub(crate) fn check_command(bytes: &[u8]) -> Result<(), Failure> {
-    if bytes.len() > PONTOON_COMMAND_BYTES_MAX {
-        return Err(Failure::TooLarge {
-            what: "the command",
-            len: bytes.len(),
-            max: PONTOON_COMMAND_BYTES_MAX,
-        });
-    }
-    Ok(())
+    check_size("the command", bytes.len(), PONTOON_COMMAND_BYTES_MAX)
 }
 
 fn read<'a, T: Deserialize<'a>>(bytes: &'a [u8], what: &str) -> Result<(T, usize), Failure> {

@@ -58,6 +58,14 @@ pub(crate) enum Failure {
     Store(Error),
 }
 
+/// Rejects an input that is too long. Call it before the input is copied.
+pub(crate) fn check_size(what: &'static str, len: usize, max: usize) -> Result<(), Failure> {
+    if len > max {
+        return Err(Failure::TooLarge { what, len, max });
+    }
+    Ok(())
+}
+
 impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
         Failure::Store(error)

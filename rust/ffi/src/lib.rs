@@ -40,6 +40,8 @@ mod failure;
 pub mod fuzzing;
 mod node;
 mod raw;
+#[cfg(test)]
+mod size_tests;
 mod slab;
 mod stored;
 #[cfg(test)]

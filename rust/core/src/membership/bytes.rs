@@ -59,22 +59,34 @@ impl Change {
 
     /// Decodes the result of [`to_bytes`](Change::to_bytes). Returns `None` for invalid bytes.
     pub fn from_bytes(bytes: &[u8]) -> Option<Change> {
-        let (transition, rest) = bytes.split_first()?;
-        let (count, rest) = rest.split_first_chunk()?;
-        let count = u32::from_le_bytes(*count) as usize;
-        let (steps, context) = rest.split_at_checked(count.min(SERVERS_MAX + 1) * SERVER_BYTES)?;
+        let (transition, steps, context) = split_change(bytes)?;
         let step = |step: &[u8; SERVER_BYTES]| Some((id(step), *STANDINGS.get(usize::from(step[8]))?));
         let steps = steps.as_chunks().0.iter().map(step).collect::<Option<Vec<_>>>()?;
         let change = Change {
             steps,
-            transition: match *transition {
+            transition: match transition {
                 CARRIER => Transition::Explicit,
                 known => *TRANSITIONS.get(usize::from(known))?,
             },
             context: Bytes::from(context),
         };
-        (change.steps.len() <= SERVERS_MAX && change.is_carrier() == (*transition == CARRIER)).then_some(change)
+        (change.is_carrier() == (transition == CARRIER)).then_some(change)
     }
+
+    /// Borrows the [`context`](Change::context) in the result of [`to_bytes`](Change::to_bytes), so that its
+    /// size can be checked before it is copied. Returns `None` if the bytes have no valid list of steps.
+    pub fn context_in(bytes: &[u8]) -> Option<&[u8]> {
+        split_change(bytes).map(|(_, _, context)| context)
+    }
+}
+
+/// The transition, the steps and the context of an encoded change.
+fn split_change(bytes: &[u8]) -> Option<(u8, &[u8], &[u8])> {
+    let (transition, rest) = bytes.split_first()?;
+    let (count, rest) = rest.split_first_chunk()?;
+    let count = Some(u32::from_le_bytes(*count) as usize).filter(|count| *count <= SERVERS_MAX)?;
+    let (steps, context) = rest.split_at_checked(count * SERVER_BYTES)?;
+    Some((*transition, steps, context))
 }
 
 fn put(bytes: &mut Vec<u8>, id: NodeId, what: u8) {

@@ -172,6 +172,9 @@ impl Membership {
             auto_leave,
             ..Membership::default()
         };
+        // In ascending order, each ID is appended to its lists instead of moving the others.
+        let mut seats = Vec::from_iter(seats);
+        seats.sort_unstable();
         for (id, seats) in seats {
             let lists = [
                 (&mut membership.voters, seat::VOTER),

@@ -30,6 +30,34 @@ fn a_leader_rejects_server_1025() {
     server.changes("~1025");
 }
 
+#[test]
+fn a_leader_rejects_a_change_that_storage_could_not_read() {
+    let mut server = server().service().lead();
+    server.is_acked_by(2);
+    assert_rejected(&mut server, &"~4".repeat(1025));
+}
+
+#[test]
+fn a_host_cannot_configure_or_set_1025_servers() {
+    let many = Vec::from_iter(1..=1025);
+    let error = Config::service(1, many.clone(), 0).validate().unwrap_err();
+    assert!(error.to_string().contains("the limit is 1024"), "{error}");
+    let mut server = server().service().start();
+    let with_learners = Membership {
+        learners: many[1..].to_vec(),
+        ..Membership::of(vec![1])
+    };
+    let joint = Membership {
+        outgoing: many.clone(),
+        ..Membership::of(vec![1])
+    };
+    for members in [Membership::of(many), with_learners, joint] {
+        let reason = server.raft.set_members(0, members).unwrap_err();
+        assert!(reason.to_string().contains("1024"), "{reason}");
+    }
+    assert_eq!(server.raft.members().members(), [1, 2, 3]);
+}
+
 /// Four entries that add learners to three voters.
 fn growth_to_1100_servers() -> String {
     format!("1:{} 1:! 1:{} 1:!", learners(4..=600), learners(601..=1100))

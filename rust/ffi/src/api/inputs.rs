@@ -6,7 +6,7 @@ use super::{input, started_out, step_out, write_started, write_step};
 use crate::abi::*;
 use crate::boundary::with_node;
 use crate::codec;
-use crate::failure::Failure;
+use crate::failure::{Failure, check_size};
 use crate::raw;
 use crate::stored::read_snapshot;
 
@@ -92,7 +92,10 @@ pub unsafe extern "C" fn pontoon_receive_snapshot(
         };
         if !snapshot.is_null() {
             // SAFETY: as above.
-            let given = unsafe { read_snapshot(&snapshot.read_unaligned())? };
+            let given = unsafe { snapshot.read_unaligned() };
+            check_snapshot_size(node.carries_snapshots, given.data.len)?;
+            // SAFETY: as above.
+            let given = unsafe { read_snapshot(&given)? };
             let given = given.ok_or_else(|| Failure::Decode("the snapshot's index is 0".into()))?;
             (m.last_included_index, m.last_included_term) = (given.index, given.term);
             (m.members, m.data) = (given.members, given.data);
@@ -190,10 +193,5 @@ pub unsafe extern "C" fn pontoon_snapshot(
 
 /// Rejects a snapshot that the core would reject, before it is copied.
 fn check_snapshot_size(is_by_reference: bool, len: usize) -> Result<(), Failure> {
-    let max = crate::config::snapshot_bytes_max(is_by_reference);
-    if len > max {
-        let what = "the snapshot";
-        return Err(Failure::TooLarge { what, len, max });
-    }
-    Ok(())
+    check_size("the snapshot", len, crate::config::snapshot_bytes_max(is_by_reference))
 }
