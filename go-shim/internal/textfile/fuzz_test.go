@@ -22,8 +22,9 @@ func FuzzRead(f *testing.F) {
 		if !bytes.Equal(raw, content) || len(text) > 2*len(content) || strings.Contains(text, "\x00") {
 			t.Errorf("got %q from %q", text, raw)
 		}
-		if err != nil && !bytes.Contains(content, []byte{0}) {
-			t.Errorf("%q has no NUL byte: %v", content, err)
+		isUTF16 := bytes.HasPrefix(content, []byte("\xff\xfe")) || bytes.HasPrefix(content, []byte("\xfe\xff"))
+		if err != nil && !isUTF16 && !bytes.Contains(content, []byte{0}) {
+			t.Errorf("%q has no NUL byte, and is not UTF-16: %v", content, err)
 		}
 		clean, err := ReadPEM(path)
 		if block, _ := pem.Decode(clean); (block != nil) != (err == nil) {

@@ -10,8 +10,9 @@ import (
 	"io"
 	"os"
 	"strings"
+	"unicode"
 
-	"golang.org/x/text/encoding/unicode"
+	encoding "golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
@@ -19,7 +20,8 @@ import (
 const bytesMax = 16 << 20
 
 // Read returns the text of a file in UTF-8, and the bytes that it was decoded from. A byte order mark
-// selects the encoding, and is removed. Without one, the bytes stay as they are. NUL bytes in the text are an error.
+// selects the encoding, and is removed. Without one, the bytes stay as they are.
+// If the file does not decode cleanly, Read returns the bytes and an error.
 func Read(path string) (text string, raw []byte, err error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -31,20 +33,26 @@ func Read(path string) (text string, raw []byte, err error) {
 	} else if len(raw) > bytesMax {
 		return "", nil, fmt.Errorf("%s exceeds the limit of %d MiB", path, bytesMax>>20)
 	}
-	decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), raw)
+	decoded, _, err := transform.Bytes(encoding.BOMOverride(transform.Nop), raw)
 	if err != nil {
 		return "", nil, fmt.Errorf("%s: %w", path, err)
 	}
 	// A crash can leave zeros at the end of a file, and Windows' copy command appends Ctrl-Z.
 	text = strings.TrimRight(string(decoded), "\x00\x1a")
-	if strings.Contains(text, "\x00") {
-		return "", raw, fmt.Errorf("%s has NUL bytes, so it is binary, or UTF-16 without a byte order mark: save it as UTF-8 text", path)
-	}
-	if strings.Contains(text, "\ufffe") { // a byte order mark that was read in the wrong order
-		return "", raw, fmt.Errorf("%s has UTF-16 in both byte orders: save each part as UTF-8 before you concatenate them", path)
-	}
 	// Concatenated files have a byte order mark each, and some editors add a second one.
-	return strings.ReplaceAll(text, "\ufeff", ""), raw, nil
+	text = strings.ReplaceAll(text, "\ufeff", "")
+	isUTF16 := !bytes.HasSuffix(raw, decoded) // any other file is passed through
+	if strings.ContainsFunc(text, func(r rune) bool { return r == 0 || isUTF16 && !isCharacter(r) }) {
+		return "", raw, fmt.Errorf("%s is not text in one encoding: it is binary, UTF-16 without a byte order mark, "+
+			"or UTF-16 with other bytes added: save it, or each of its parts, as UTF-8 text", path)
+	}
+	return text, raw, nil
+}
+
+// isCharacter is false for what the decoder makes of bytes that are not UTF-16: the replacement character, or a
+// code point that is not assigned.
+func isCharacter(r rune) bool {
+	return r != unicode.ReplacementChar && (unicode.IsGraphic(r) || unicode.In(r, unicode.Cc, unicode.Cf, unicode.Z))
 }
 
 // ReadPEM returns a PEM file in the form that package pem decodes: with line feeds, and without

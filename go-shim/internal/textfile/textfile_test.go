@@ -34,6 +34,7 @@ func TestEncodingsGiveTheSameText(t *testing.T) {
 		"\x00\x00\x00":       "",
 		"\xff\x01\x80 raw":   "\xff\x01\x80 raw",
 		"":                   "",
+		"# Caf\ufffd":        "# Caf\ufffd",
 		wide(binary.LittleEndian, "\ufeff鍵🔑"): "鍵🔑",
 		wide(binary.BigEndian, "\ufeff鍵🔑"):    "鍵🔑",
 	} {
@@ -48,6 +49,16 @@ func TestUTF16WithoutAMarkIsRejected(t *testing.T) {
 		path := write(t, wide(order, "sécret\r\n"))
 		if text, _, err := Read(path); err == nil || !strings.Contains(err.Error(), "UTF-16") || !strings.Contains(err.Error(), path) {
 			t.Errorf("%v: %q, %v", order, text, err)
+		}
+	}
+}
+
+func TestUTF16WithOtherBytesIsRejected(t *testing.T) {
+	little, big := wide(binary.LittleEndian, "\ufeffpw"), wide(binary.BigEndian, "\ufeffpw")
+	for _, content := range []string{little + "\n", big + "\n", little + "\r\n", little + "\x1a", little[:5], little + "\x3d\xd8", little + big} {
+		path := write(t, content)
+		if text, _, err := Read(path); err == nil || !strings.Contains(err.Error(), path) {
+			t.Errorf("%q: %q, %v", content, text, err)
 		}
 	}
 }
@@ -76,7 +87,7 @@ func TestUnusablePEMIsExplained(t *testing.T) {
 		wide(binary.LittleEndian, one):                                                 "UTF-16 without a byte order mark",
 		wide(binary.LittleEndian, "\ufeff"+one) + one:                                  "partly UTF-16",
 		one + wide(binary.BigEndian, "\ufeff"+one):                                     "partly UTF-16",
-		wide(binary.LittleEndian, "\ufeff"+one) + wide(binary.BigEndian, "\ufeff"+one): "both byte orders",
+		wide(binary.LittleEndian, "\ufeff"+one) + wide(binary.BigEndian, "\ufeff"+one): "each of its parts",
 		"\x30\x82\x01\x00\x7f":                                                         "DER",
 		"":                                                                             "no complete PEM block",
 		"-----BEGIN CERTIFICATE-----\nAAAA\n":                                          "no complete PEM block",
