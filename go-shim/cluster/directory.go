@@ -47,7 +47,7 @@ func (c *Config) inspect() (nodetypes.StorageInfo, error) {
 	case info.IsEmpty:
 		info.ID = datadir.NewID()
 	case info.ID == 0:
-		err = fmt.Errorf("%w: %s is missing: write the server's ID into it", raft.ErrCorrupt, datadir.Dir(c.Dir).IDFile())
+		err = fmt.Errorf("%w: %s", raft.ErrCorrupt, datadir.Dir(c.Dir).NoID())
 	case info.AwaitsAddress:
 	case info.Address == "":
 		err = fmt.Errorf("%w: %s has data but no address, so its server was removed or had not finished joining: "+

@@ -14,7 +14,7 @@ import (
 )
 
 // plant creates a file of the service at path, and returns the function that checks it. The kinds "directory", "link"
-// and "dangling link" are those things, and any other is a file's content.
+// and "dangling link" are those things, "loop" is a link that cannot be read, and any other is a file's content.
 func (s *site) plant(path, kind string) (check func()) {
 	s.must(os.MkdirAll(filepath.Dir(path), 0o700))
 	target := filepath.Join(s.TempDir(), "target")
@@ -26,6 +26,8 @@ func (s *site) plant(path, kind string) (check func()) {
 		s.must(os.Symlink(target, path))
 	case "dangling link":
 		s.must(os.Symlink(target, path))
+	case "loop":
+		s.must(os.Symlink(path, path))
 	default:
 		s.must(os.WriteFile(path, []byte(kind), 0o600))
 	}
@@ -54,11 +56,16 @@ func (s *site) removeSnapshotFiles(host string) {
 	}
 }
 
-func TestServiceKeepsItsFilesNamedFSMAndAddressAndCanBeRecovered(t *testing.T) {
-	for _, kind := range []string{"rows", "", "web:8080", strings.Repeat("\x00", 4096), "directory", "link", "dangling link"} {
+func TestServiceKeepsItsFilesWithAServersNamesAndCanBeRecovered(t *testing.T) {
+	for _, kind := range []string{
+		"rows", "", "web:8080", "directory", "link", "dangling link", "loop",
+		strings.Repeat("\x00", 4096), "SQLite format 3\x00\x10", "\xff\xfe\xfe\xff\n", strings.Repeat("row\n", 5<<20),
+	} {
 		run(t, "a", func(s *site) {
-			defer s.plant(filepath.Join(s.dir("a"), "fsm"), kind)()
-			defer s.plant(filepath.Join(s.dir("a"), "address"), kind)()
+			for _, name := range []string{"fsm", "address", "id", "manifest", "users.snapshot"} {
+				defer s.plant(filepath.Join(s.dir("a"), name), kind)()
+			}
+			defer s.plant(filepath.Join(s.dir("a"), "restore.part"), "rows")()
 			s.durable = &durableList{}
 			s.create("a")
 			_, err := s.servers["a"].TakeSnapshot(s.ctx())
@@ -123,9 +130,11 @@ func TestServicesFileNamedFSMHidesNoLostSnapshot(t *testing.T) {
 }
 
 func TestOpenRejectsANewDirectoryWhoseNamesAreTaken(t *testing.T) {
-	for _, name := range []string{"id", "log", "snapshots", "restore.part", "log/manifest", "log/log-1"} {
+	for name, kind := range map[string]string{
+		"id": "7", "log": "rows", "snapshots": "rows", "restore.part": "directory", "log/manifest": "rows", "log/log-1": "rows",
+	} {
 		run(t, "a", func(s *site) {
-			defer s.plant(filepath.Join(s.dir("a"), name), "rows")()
+			defer s.plant(filepath.Join(s.dir("a"), name), kind)()
 			if err := s.open("a"); err == nil || !strings.Contains(err.Error(), s.dir("a")) {
 				s.Errorf("with the file %s, Open returns %v", name, err)
 			}

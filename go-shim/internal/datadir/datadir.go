@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 
 	"pontoon.dev/go-shim/internal/snapdir"
 )
@@ -41,7 +42,7 @@ func (d Dir) Staging() Dir { return Dir(filepath.Join(string(d), "restore.part")
 // HasLog reports whether the directory has any file of a log. The store checks that those are complete.
 // It is an error if there is none, but other files show that there was a log.
 func (d Dir) HasLog() (bool, error) {
-	if _, err := os.Lstat(string(d.Staging())); err == nil {
+	if staging, err := os.Lstat(string(d.Staging())); err == nil && staging.IsDir() {
 		return false, fmt.Errorf("a restore into %s is running or was interrupted: if it was interrupted, keep the backup and restore it into a new directory", d)
 	}
 	top, topErr := names(string(d))
@@ -53,14 +54,11 @@ func (d Dir) HasLog() (bool, error) {
 	if find(log, "manifest") != "" {
 		return true, nil
 	}
-	if name := find(top, "manifest", "*.snapshot"); name != "" {
+	if name := findPart(top); name != "" {
 		return false, fmt.Errorf("%s has the file %s, so it is a part of a data directory: give the directory that contains log and snapshots", d, name)
 	}
-	if name := find(top, "id"); name != "" {
+	if id, _ := d.ID(); id != 0 {
 		return false, fmt.Errorf("%w. If that file is the service's own, rename it, because a server needs the name", d.lostLog(d.IDFile()))
-	}
-	if name := find(top, "id"+spareSuffix); name != "" {
-		return false, d.lostLog(filepath.Join(string(d), name))
 	}
 	if name := find(snapshots, "*.snapshot", "*.part"); name != "" {
 		return false, d.lostLog(filepath.Join(d.Snapshots(), name))
@@ -98,17 +96,27 @@ func find(entries []os.DirEntry, patterns ...string) string {
 	return ""
 }
 
-// ID returns the server that the directory belongs to, or 0 if the ID file is missing or empty.
+// findPart returns a file which shows that a directory is the log or the snapshot directory of a server, or "".
+func findPart(entries []os.DirEntry) string {
+	if find(entries, "manifest") != "" && find(entries, "log-[0-9]*") != "" {
+		return "manifest"
+	}
+	return find(entries, strings.Repeat("[0-9]", 20)+"-*.snapshot")
+}
+
+// ID returns the server that the ID file names, or 0 if that file is missing or has anything else.
 func (d Dir) ID() (uint64, error) {
-	text, err := readLine(d.IDFile())
-	if text == "" {
+	line, err := d.idFile().read()
+	if line == "" {
 		return 0, err
 	}
-	id, err := strconv.ParseUint(text, 10, 64)
-	if err != nil || id == 0 {
-		return 0, fmt.Errorf("%s: %q is not a server ID, which is a number above 0", d.IDFile(), text)
-	}
-	return id, nil
+	return strconv.ParseUint(line, 10, 64)
+}
+
+// NoID describes a directory in which neither the log nor a file names the server.
+func (d Dir) NoID() string {
+	return fmt.Sprintf("%s is missing or has no server ID, and the log names no server: write the server's ID into %s",
+		d.IDFile(), d.idFile().freePath())
 }
 
 // Sync makes a file, or the entries of a directory, durable.

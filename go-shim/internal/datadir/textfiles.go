@@ -98,7 +98,14 @@ func (f textFile) freePath() string {
 	return f.spare()
 }
 
-func (f textFile) read() (string, error) { return readLine(f.path()) }
+// read returns the server's line. It is empty if there is none, or if the file is the service's.
+func (f textFile) read() (string, error) {
+	line, err := readLine(f.path())
+	if !f.isValid(line) {
+		return "", err
+	}
+	return line, nil
+}
 
 // write stores a line. It takes the spare name if the usual one has a file that isOwn rejects.
 func (f textFile) write(home pinned.Dir, line string, isOwn func(old string) bool) error {
@@ -125,7 +132,7 @@ func mayWrite(path, line string, isOwn func(old string) bool) bool {
 	case old == line:
 		return true
 	case old == "" && info.Size() > lineBytesMax:
-		return false // a preallocated file, and not the zeros that a crash leaves
+		return false // a long or preallocated file, and not the zeros that a crash leaves
 	default:
 		return info.Mode().IsRegular() && isOwn(old)
 	}
@@ -139,14 +146,18 @@ func isMissing(path string) bool {
 	return errors.Is(err, os.ErrNotExist)
 }
 
-// readLine returns the trimmed text of a file. It is empty if the file is missing, or is not a regular file.
+// readLine returns the trimmed text of a file, or its bytes if it is not text. The result is empty if the file is missing,
+// is not a regular file, or is too long for a line. Only a file that cannot be read gives an error.
 func readLine(path string) (string, error) {
-	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+	if info, err := os.Stat(path); err == nil && (!info.Mode().IsRegular() || info.Size() > lineBytesMax) {
 		return "", nil // opening a pipe would block
 	}
-	text, _, err := textfile.Read(path)
-	if errors.Is(err, os.ErrNotExist) {
+	text, raw, err := textfile.Read(path)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
 		return "", nil
+	case err != nil && raw != nil:
+		text, err = string(raw), nil
 	}
 	return strings.TrimSpace(strings.Trim(text, "\x00")), err // a crash can leave zeros
 }
