@@ -88,3 +88,15 @@ func (r *replica) skipToElection() {
 	r.applier.busySince += skipped
 	r.advanceNow(r.core.Tick(r.now()))
 }
+
+// saveInitialState takes the first snapshot of an only member. Its FSM may have held data before the first entry, which no
+// other server could get from the log. That snapshot keeps no entries, so every server that joins restores it or a later one.
+func (n *Node) saveInitialState(ctx context.Context) error {
+	if n.files == nil || n.State().SnapshotIndex > 0 || !n.isAlone() {
+		return nil
+	}
+	if _, _, err := n.takeSnapshot(ctx); err != nil {
+		return fmt.Errorf("raft: saving the state from which the other servers start: %w", err)
+	}
+	return nil
+}
