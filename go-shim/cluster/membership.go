@@ -38,7 +38,7 @@ func (s *Server) Health() error {
 	case err != nil: // the node has stopped
 		return health
 	case s.isHeld():
-		return withListenerError(cmp.Or(finding, errHeld), &s.network)
+		return withListenerError(cmp.Or(finding, s.hold.err()), &s.network)
 	case errors.Is(finding, ErrRemoved):
 		return finding
 	case !isMember || s.awaitsVote(own) || own.Address == s.config.Address && s.config.ClientAddress != "":
@@ -185,8 +185,9 @@ func findOtherClusters(own uint64, peers []status) error {
 	if own == 0 || len(foreign) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: this server is the only member of cluster %016x, but %s: choose the one cluster that clients must use, "+
-		"move the other servers' directories aside and start them empty. For separate clusters, correct the peers", raft.ErrForeignCluster, own, describe(foreign))
+	return fmt.Errorf("%w: this server is the only member of cluster %016x, but %s. Each cluster may have writes that the other lacks, "+
+		"so back up both, and check their data. Then stop the servers of the one that you give up, which may be this one, "+
+		"move their files aside, and start them empty. For separate clusters, correct the peers", raft.ErrForeignCluster, own, describe(foreign))
 }
 
 // absentServers returns the addresses that this server is responsible for inviting.

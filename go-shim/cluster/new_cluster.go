@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"pontoon.dev/go-shim/internal/nodetypes"
 	"pontoon.dev/go-shim/internal/storageinfo"
 	"pontoon.dev/go-shim/internal/transporterr"
 	"pontoon.dev/go-shim/raft"
@@ -17,8 +18,9 @@ import (
 // snapshot until the hold ends. The server therefore cannot lead, and is held again after a crash. See README.md.
 type heldLog struct {
 	raft.Storage
-	term      uint64        // of the recovery
-	ended     chan struct{} // closed after isAllowed is set
+	term      uint64             // of the recovery
+	last      nodetypes.Position // before the recovery
+	ended     chan struct{}      // closed after isAllowed is set
 	isAllowed bool
 }
 
@@ -49,8 +51,11 @@ func (s *Server) isHeld() bool {
 	}
 }
 
-var errHeld = fmt.Errorf("%w: this directory was restored or recovered, and starts its cluster when every peer replies and is empty",
-	raft.ErrNoLeader)
+// err is the health of a held server.
+func (h *heldLog) err() error {
+	return fmt.Errorf("%w: this directory was restored or recovered at %v, and starts its cluster when every peer replies and is empty",
+		raft.ErrNoLeader, h.last)
+}
 
 // TakeSnapshot is raft.Node.TakeSnapshot. While a restored or recovered server waits for its peers, it returns
 // the error of Health instead.
@@ -92,15 +97,15 @@ func (s *Server) checkNewCluster() error {
 	own := s.status("")
 	var obstacles []string
 	for _, peer := range slices.DeleteFunc(s.askAllPeers(s.ctx), own.isSameServer) {
-		if obstacle := obstacleOf(peer); obstacle != "" {
+		if obstacle := obstacleOf(peer, own); obstacle != "" {
 			obstacles = append(obstacles, obstacle)
 		}
 	}
 	if len(obstacles) > 0 {
-		return fmt.Errorf("%w: %s", errHeld, strings.Join(obstacles, "; "))
+		return fmt.Errorf("%w: %s", s.hold.err(), strings.Join(obstacles, "; "))
 	}
 	if err := s.checkReachable(s.ctx); err != nil {
-		return fmt.Errorf("%w: %w", errHeld, err)
+		return fmt.Errorf("%w: %w", s.hold.err(), err)
 	}
 	return nil
 }
@@ -111,30 +116,54 @@ func (st status) isSameServer(other status) bool {
 	return other.ID == st.ID && other.Cluster == st.Cluster && other.Address == st.Address
 }
 
-const checkLaterWrites = "check that its directory has no later writes that you need"
+// compareByHand is the advice for a peer whose last entry is not known.
+const compareByHand = "compare its last entry, which pontoon-kv check prints, and recover from its directory instead if that is later"
 
-// obstacleOf returns why a peer keeps a restored or recovered server waiting, with the remedy. It returns "" for an empty peer.
-func obstacleOf(peer status) string {
+// obstacleOf returns why a peer keeps a restored or recovered server waiting, with the remedy. It returns "" for an empty
+// peer.
+func obstacleOf(peer status, own status) string {
 	switch {
 	case errors.Is(peer.err, transporterr.ErrOtherProtocol):
 		return peer.String() + ": correct the peers"
 	case peer.err != nil:
-		return peer.String() + ": " + checkLaterWrites + ", move any files of it aside, and start it empty. If it is gone for good, " +
-			"keep it from starting again, since a majority of the old servers would serve as a second cluster, " +
+		return peer.String() + ", and may still serve: check the network and the certificates, or correct the peers if this directory is a copy. " +
+			"If that server is stopped, " + compareByHand + ". Otherwise move any files of it aside, and start it empty. " +
+			"Only if it is gone for good, keep it from starting again, since a majority of the old servers would serve as a second cluster, " +
 			"and restart every server without it in the peers"
 	case peer.IsHeld:
-		return peer.String() + ": keep only one such directory, that with the latest writes, move the other's files aside, and start that server empty"
+		return peer.String() + ": keep only one such directory. " + adviseOnRival(peer, own)
 	case peer.Leader != "":
 		return peer.String() + ", which has a leader and may have later writes: to keep that cluster, move this server's files aside. " +
-			"To give it up, move the files of its servers aside, and start them empty"
+			"To give it up, stop its servers, move their files aside, and start them empty. If this directory is a copy, correct the peers"
 	case !peer.IsEmpty:
 		return peer.String() + ", which may only be electing a leader: if a majority of that cluster has its disks, start those servers, " +
-			"and move this server's files aside. Otherwise " + checkLaterWrites + ", move its files aside, and start it empty"
+			"and move this server's files aside. If not: " + adviseOnRival(peer, own)
 	case peer.HasLostLog:
 		return peer.String() + ": restart it"
 	case peer.IsInitializing:
 		return "an init is in progress at " + peer.at
 	default:
 		return ""
+	}
+}
+
+// adviseOnRival says which of two directories to keep. Two waiting servers name the same one, also in a tie, so
+// following the advice of both never discards both.
+func adviseOnRival(peer, own status) string {
+	if peer.Last == nil {
+		return "Stop it, and " + compareByHand + ". Otherwise move its files aside, and start it empty"
+	}
+	order := peer.Last.Compare(*own.Last)
+	isKept := order > 0 || order == 0 && peer.IsHeld && peer.Address < own.Address
+	switch {
+	case isKept && peer.IsHeld:
+		return fmt.Sprintf("It has last %v, so it has this directory's writes if both came from the same cluster: "+
+			"move this server's files aside, and start this server empty", peer.Last)
+	case isKept:
+		return fmt.Sprintf("It has last %v, so it may have later writes and must not be discarded: stop all servers, "+
+			"recover from the directory with the latest entry instead, and move this server's files aside", peer.Last)
+	default:
+		return fmt.Sprintf("It has last %v, so it has no later writes if this directory came from the same cluster: "+
+			"move its files aside, and start it empty", peer.Last)
 	}
 }

@@ -148,8 +148,9 @@ func TestHeldServerLogsOnlyItsReasonAndStopsPromptly(t *testing.T) {
 		if took := time.Since(began); took > 100*time.Millisecond {
 			s.Errorf("Close took %v", took)
 		}
-		if strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), "c:7001 does not reply") {
-			s.Errorf("want one warning about c in:\n%s", &log)
+		hasBoth := strings.Contains(log.String(), "c:7001 does not reply") && strings.Contains(log.String(), "compare this rescue")
+		if strings.Count(log.String(), "\n") != 2 || !hasBoth {
+			s.Errorf("want one warning about c, and one about the rescue, in:\n%s", &log)
 		}
 	})
 }

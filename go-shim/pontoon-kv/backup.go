@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -28,7 +29,8 @@ func rescueCommand(args []string) error {
 	if err := saveState("rescue", args); err != nil {
 		return err
 	}
-	fmt.Fprintln(os.Stderr, "It has only what this server has applied. Rescue the other servers too, and compare the entries.")
+	fmt.Fprintln(os.Stderr, "It has only what this server has applied. Rescue the other servers too, and keep the highest term, "+
+		"or the highest entry if the terms are equal.")
 	return nil
 }
 
@@ -38,7 +40,7 @@ func saveState(name string, args []string) error {
 	if err != nil {
 		return err
 	}
-	var info raft.BackupInfo
+	var info fetchedBackup
 	at, path := args[0], args[1]
 	if path == "-" {
 		if err := makePrivate(os.Stdout); err != nil {
@@ -59,13 +61,13 @@ func saveState(name string, args []string) error {
 	if err != nil {
 		return fmt.Errorf("%s of %s failed: %w", name, at, err)
 	}
-	fmt.Fprintln(os.Stderr, "Wrote", describeBackup(info)+".")
+	fmt.Fprintln(os.Stderr, strings.TrimSpace("Wrote "+describeBackup(info.BackupInfo)+". "+info.note))
 	return nil
 }
 
 func describeBackup(info raft.BackupInfo) string {
-	return fmt.Sprintf("a backup of cluster %016x from %s, up to entry %d, with %d bytes of state",
-		info.Cluster, info.Time.Format(time.RFC3339), info.Index, info.StateBytes)
+	return fmt.Sprintf("a backup of cluster %016x from %s, up to entry %d of term %d, with %d bytes of state",
+		info.Cluster, info.Time.Format(time.RFC3339), info.Index, info.Term, info.StateBytes)
 }
 
 // dialUntil is dial that ends with ctx. The process then exits, so it leaves the attempt running.
@@ -85,23 +87,33 @@ func dialUntil(ctx context.Context, at string, a access) (*remote, error) {
 	}
 }
 
+// fetchedBackup describes a backup that a server has sent.
+type fetchedBackup struct {
+	raft.BackupInfo
+	note string // what the server says about a rescue
+}
+
 // fetchBackup copies a server's backup to w, and verifies it on the way.
-func fetchBackup(ctx context.Context, name, at string, a access, w io.Writer) (raft.BackupInfo, error) {
+func fetchBackup(ctx context.Context, name, at string, a access, w io.Writer) (fetchedBackup, error) {
 	r, err := dialUntil(ctx, at, a)
 	if err != nil {
-		return raft.BackupInfo{}, err
+		return fetchedBackup{}, err
 	}
 	defer r.Close()
 	defer context.AfterFunc(ctx, func() { r.Close() })()
 	r.conn.expect(timeout, 0)
 	if err := r.send([]string{"RAFT", strings.ToUpper(name)}); err != nil {
-		return raft.BackupInfo{}, r.explain(err)
+		return fetchedBackup{}, r.explain(err)
 	}
 	info, err := raft.CheckBackup(io.TeeReader(&chunkReader{remote: r}, w))
-	if err != nil && ctx.Err() != nil {
-		err = context.Cause(ctx)
+	if err != nil {
+		return fetchedBackup{}, cmp.Or(context.Cause(ctx), err)
 	}
-	return info, err
+	var note strings.Builder
+	if name == "rescue" {
+		_, _ = r.replies.Copy(&note, resp.LineMax) // without a note, the server closes the connection
+	}
+	return fetchedBackup{info, note.String()}, nil
 }
 
 // chunkReader joins the bulk strings that reply to RAFT BACKUP or RAFT RESCUE.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"pontoon.dev/go-shim/metrics"
@@ -31,21 +32,30 @@ func (s *server) takeSnapshot(ctx context.Context) reply {
 }
 
 // streamBackup is RAFT BACKUP or RAFT RESCUE. It replies with the backup as a sequence of bulk strings, and then
-// with OK or an error. It then closes the connection, because other clients expect a single reply.
+// with OK or an error. A status with a note for the operator can follow the OK of a rescue. It then closes the
+// connection, because other clients expect a single reply.
 func (s *server) streamBackup(conn *connection, isRescue bool) reply {
 	conn.hasQuit = true
 	conn.raw.Conn = progressConn{conn.raw.Conn}
-	if err := s.sendBackup(conn, isRescue); err != nil {
-		return failure("ERR %v", err)
-	}
-	return replyOK
-}
-
-func (s *server) sendBackup(conn *connection, isRescue bool) error {
+	var note string
 	write := s.node.Backup
 	if isRescue {
-		write = s.node.Rescue
+		write = func(ctx context.Context, w io.Writer) (info raft.BackupInfo, err error) {
+			info, note, err = raft.Internals(s.node).Rescue(ctx, w)
+			return info, err
+		}
 	}
+	if err := s.sendBackup(conn, write, isRescue); err != nil {
+		return failure("ERR %v", err)
+	}
+	if note == "" {
+		return replyOK
+	}
+	conn.send(replyOK)
+	return status(note)
+}
+
+func (s *server) sendBackup(conn *connection, write func(context.Context, io.Writer) (raft.BackupInfo, error), isRescue bool) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	chunks, done := chunkWriter{ctx, make(chan []byte)}, make(chan error, 1)

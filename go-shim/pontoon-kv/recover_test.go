@@ -102,7 +102,7 @@ func TestNoSubsetOfADirectoryIsTakenForEmptyOrComplete(t *testing.T) {
 			isComplete := kept>>2 == 0b111
 			_, checked := datadir.Dir(dir).Verify()
 			started := c.tryStart(dir, at)
-			if strings.Contains(fmt.Sprint(started), "write the server's ID into it") { // the fixture's log names no server
+			if strings.Contains(fmt.Sprint(started), "write the server's ID into") { // the fixture's log names no server
 				c.must(os.WriteFile(filepath.Join(dir, "id"), []byte("1\n"), 0o600))
 				started = c.tryStart(dir, at)
 			}
@@ -128,10 +128,10 @@ func TestNoSubsetOfADirectoryIsTakenForEmptyOrComplete(t *testing.T) {
 func TestRecoverTakesTheIDOfALogThatNamesNoServer(t *testing.T) {
 	c, dir := &cluster{T: t}, unpackFixture(t, "store1")
 	c.must(os.Remove(filepath.Join(dir, "id")))
-	if output, err := runCheck(dir); err != nil || !strings.Contains(output, "write the server's ID into it") {
+	if output, err := runCheck(dir); err != nil || !strings.Contains(output, "write the server's ID into") {
 		t.Errorf("check: %v\n%s", err, output)
 	}
-	if err := recoverCommand([]string{dir}); !strings.Contains(fmt.Sprint(err), "give recover the server's -id") {
+	if err := recoverCommand([]string{dir}); !strings.Contains(fmt.Sprint(err), "give recover the -id") {
 		t.Errorf("recover without -id: %v", err)
 	}
 	c.must(recoverCommand([]string{"-id", "1", dir}))

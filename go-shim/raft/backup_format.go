@@ -26,9 +26,8 @@ var ErrBadBackup = errors.New("raft: invalid backup")
 
 // BackupInfo describes a backup.
 type BackupInfo struct {
-	// Index is the index of the last log entry that the backup includes. Term is the server's
-	// current term at the time of the backup, which may be later than that entry's term. A cluster
-	// that is restored from the backup continues with higher indexes and terms.
+	// Index and Term are those of the last log entry that the backup includes. A cluster that is
+	// restored from the backup continues with higher indexes and terms.
 	Index, Term uint64
 	// Cluster is the ID of the cluster that the backup came from, or 0 if it had none yet.
 	Cluster uint64
@@ -52,8 +51,8 @@ func headerChecksum(header []byte) uint32 {
 // call Node.Backup.
 //
 // Call Node.Read first, so that the state machine is up to date, and then serialize it as for
-// Node.Snapshot. Set info.Index to the index of the last entry that the state includes, and
-// info.Term to the term that Node.State reports.
+// Node.Snapshot. Set info.Index and info.Term to those of the last Entry or Snapshot that the FSM got.
+// A later term works too, but makes the backup look newer than it is.
 // If log files have vanished, Read may wait for them: leave it out, and the backup can be stale.
 func WriteBackup(w io.Writer, info BackupInfo, state io.Reader) error {
 	return writeBackup(w, info, state, func([]byte) error { return nil })

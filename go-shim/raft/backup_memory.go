@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 
+	"pontoon.dev/go-shim/internal/nodetypes"
 	"pontoon.dev/go-shim/internal/snapdir"
 )
 
@@ -13,8 +14,9 @@ import (
 // so it changes no directory. Concurrent backups share it, and the last one closes it. mu guards the fields.
 type rescue struct {
 	users  int
-	index  uint64 // 0 until the applier has captured the state
-	isDone bool   // the remaining fields are set, and do not change
+	index  uint64             // 0 until the applier has captured the state
+	last   nodetypes.Position // of that state in the history
+	isDone bool               // the remaining fields are set, and do not change
 	file   *os.File
 	ref    *snapdir.Reference
 	err    error
@@ -50,7 +52,7 @@ func (n *Node) openRescue(ctx context.Context) (backupSource, error) {
 		n.leaveRescue(u)
 		return backupSource{}, err
 	}
-	return backupSource{u.file, int64(u.ref.Size), u.index, u.ref.Name, func() { n.leaveRescue(u) }}, nil
+	return backupSource{u.file, int64(u.ref.Size), u.index, u.last, u.ref.Name, func() { n.leaveRescue(u) }}, nil
 }
 
 // takeRescueTask returns the applier's task if a backup waits for a rescue that can begin now.
@@ -59,7 +61,7 @@ func (r *replica) takeRescueTask() applierTask {
 	if u == nil || u.index > 0 || r.snapshots.writing > 0 || r.applier.applied < r.durable.atStart {
 		return applierTask{}
 	}
-	u.index = r.applier.applied
+	u.index, u.last = r.applier.applied, r.applier.history.Last
 	u.users++ // its writer
 	r.snapshots.beginRescue(u.index)
 	return applierTask{saveIndex: u.index, rescue: u}
@@ -98,4 +100,19 @@ func (n *Node) leaveRescue(u *rescue) {
 	if isLast && u.file != nil {
 		u.file.Close()
 	}
+}
+
+// describeRescue returns what an operator must know about a rescue besides its position, in whole sentences.
+func (n *Node) describeRescue(info BackupInfo) (notes []string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r := n.replica
+	if note := r.applier.history.RecoveryNote(); note != "" {
+		notes = append(notes, note)
+	}
+	if last := n.lastPosition(); last.Index > info.Index {
+		notes = append(notes, fmt.Sprintf("The server's log ends later, at %v, and the rescue lacks those entries, which may be "+
+			"acknowledged writes. If its directory is intact, keep it, and compare that too.", last))
+	}
+	return notes
 }

@@ -2,6 +2,8 @@ package raft
 
 import (
 	"context"
+	"io"
+	"slices"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -36,6 +38,33 @@ func (i *internals) Bootstrap(ctx context.Context, config Config, address string
 	}
 	i.node().electFirstLeader(ctx)
 	return nil
+}
+
+// SaveInitialState takes the first snapshot of an only member, and does nothing on any other server.
+func (i *internals) SaveInitialState(ctx context.Context) error {
+	return i.node().saveInitialState(ctx)
+}
+
+// Rescue is Node.Rescue, but returns the text of the warning, or "", instead of logging it.
+func (i *internals) Rescue(ctx context.Context, w io.Writer) (BackupInfo, string, error) {
+	return i.node().rescue(ctx, w)
+}
+
+// LastPosition returns the position by which an operator compares the node's log with others.
+func (i *internals) LastPosition() nodetypes.Position {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.node().lastPosition()
+}
+
+// WasRemoved reports whether this server has applied the removal of server id.
+func (i *internals) WasRemoved(id uint64) (wasRemoved bool) {
+	_ = i.node().locked(func(r *replica) error { // a stopped node knows no members
+		members, err := r.core.Members()
+		wasRemoved = slices.Contains(members.Removed, id)
+		return err
+	})
+	return wasRemoved
 }
 
 // ProposeLazily is Propose for a command of this size, which is encoded only when it has had its turn.

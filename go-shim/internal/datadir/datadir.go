@@ -58,7 +58,7 @@ func (d Dir) HasLog() (bool, error) {
 		return false, fmt.Errorf("%s has the file %s, so it is a part of a data directory: give the directory that contains log and snapshots", d, name)
 	}
 	if id, _ := d.ID(); id != 0 {
-		return false, fmt.Errorf("%w. If that file is the service's own, rename it, because a server needs the name", d.lostLog(d.IDFile()))
+		return false, fmt.Errorf("%w. Only if no server has ever run here, and your own program wrote that file, rename it", d.lostLog(d.IDFile()))
 	}
 	if name := find(snapshots, "*.snapshot", "*.part"); name != "" {
 		return false, d.lostLog(filepath.Join(d.Snapshots(), name))
@@ -115,7 +115,8 @@ func (d Dir) ID() (uint64, error) {
 
 // NoID describes a directory in which neither the log nor a file names the server.
 func (d Dir) NoID() string {
-	return fmt.Sprintf("%s is missing or has no server ID, and the log names no server: write the server's ID into %s",
+	return fmt.Sprintf("%s is missing or has no server ID, and the log names no server: "+
+		"write the server's ID into %s. Use the ID that this directory last ran with, and never another server's",
 		d.IDFile(), d.idFile().freePath())
 }
 

@@ -35,8 +35,8 @@ func (d Dir) Restore(id uint64, address string, backup io.Reader) (raft.BackupIn
 	}
 	for _, entry := range entries {
 		if entry.Name() != "lost+found" && !isAside(entry) {
-			return raft.BackupInfo{}, fmt.Errorf("%s is not empty, it has %q: restore into a new directory, or move its files into %s",
-				d, entry.Name(), filepath.Join(dir, asidePrefix))
+			return raft.BackupInfo{}, fmt.Errorf("%s is not empty, it has %q: restore into a new directory, "+
+				"or stop its server and move its files into a new subdirectory whose name begins with %s", d, entry.Name(), asidePrefix)
 		}
 	}
 	staged := d.Staging()

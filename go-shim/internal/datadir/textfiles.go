@@ -60,7 +60,8 @@ func (p *Pinned) SetAddress(address string) error { return p.setAddress(address,
 func (p *Pinned) ChangeAddress(address string) error { return p.setAddress(address, true) }
 
 func (p *Pinned) setAddress(address string, mayChange bool) error {
-	hasStarted := !isMissing(p.IDFile()) // a start writes the ID file last
+	id, _ := p.ID()
+	hasStarted := id != 0 // a start writes the ID file last
 	return p.addressFile().write(p.Home, address, func(old string) bool { return hasStarted && mayChange && isAddress(old) })
 }
 

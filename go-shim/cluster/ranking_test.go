@@ -1,0 +1,150 @@
+//go:build go1.25
+
+package cluster_test
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/internal/datadir"
+	"pontoon.dev/go-shim/raft"
+)
+
+var lastEntry = regexp.MustCompile(`(?m)^Server .* last (entry \d+ of term \d+)\.(.*)$`)
+
+// check returns the position that pontoon-kv check prints for a directory, and the rest of that line.
+func (s *site) check(host string) (position, note string) {
+	s.Helper()
+	report, err := datadir.Dir(s.dir(host)).Verify()
+	s.must(err)
+	match := lastEntry.FindStringSubmatch(report)
+	return match[1], match[2]
+}
+
+func (s *site) expectRecoveredAt(host, want string) {
+	s.Helper()
+	if got, note := s.check(host); got != want || !strings.Contains(note, "recovered at "+want+" and has no later write") {
+		s.Fatalf("%s has last %s, want %s:%s", host, got, want, note)
+	}
+}
+
+// loseMajority leaves a stopped cluster in which a has lost its disk, and c lacks writes that b has.
+func (s *site) loseMajority() {
+	s.configure(func(node *raft.Config) { node.SnapshotBytes = 0 })
+	s.create("abc")
+	s.crash("c")
+	s.write("a")
+	s.crash("ab")
+	s.wipe("a")
+}
+
+func TestRecoveredDirectoryKeepsItsPositionUntilAClientWrites(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.loseMajority()
+		stale, note := s.check("c")
+		if note != "" {
+			s.Errorf("check says of an ordinary directory:%s", note)
+		}
+		for _, at := range []string{"", address("c"), ""} {
+			_, err := datadir.Dir(s.dir("c")).Recover(0, at)
+			s.must(err)
+			s.expectRecoveredAt("c", stale)
+			s.start("c")
+			time.Sleep(5 * time.Second)
+			s.crash("c")
+			s.expectRecoveredAt("c", stale)
+		}
+		s.peers, s.written = "ac", s.written[:len(s.written)-1] // the new cluster starts without b
+		for range 2 {
+			s.start("ac")
+			s.settle("ac")
+			s.crash("ac")
+			s.expectRecoveredAt("a", stale)
+			s.expectRecoveredAt("c", stale)
+		}
+		s.start("ac")
+		s.write("a")
+		s.crash("ac")
+		if got, note := s.check("c"); got == stale || !strings.Contains(note, "recovered at "+stale+" and has later writes") {
+			s.Errorf("after a write, c has last %s:%s", got, note)
+		}
+	})
+}
+
+func TestRescueAndItsRestoreHaveThePositionBeforeARecovery(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.loseMajority()
+		stale, _ := s.check("c")
+		s.must(cluster.Recover(s.dir("c"), address("c")))
+		s.start("c")
+		var backup bytes.Buffer
+		info, note, err := raft.Internals(s.servers["c"]).Rescue(s.ctx(), &backup)
+		s.must(err)
+		if got := fmt.Sprintf("entry %d of term %d", info.Index, info.Term); got != stale || !strings.Contains(note, "recovered at "+stale) {
+			s.Errorf("the rescue has %s, want %s: %s", got, stale, note)
+		}
+		_, err = cluster.Restore(s.dir("a"), address("a"), &backup)
+		s.must(err)
+		s.expectRecoveredAt("a", stale)
+	})
+}
+
+func TestRescueReportsEntriesThatAreNotApplied(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		leader := raft.Internals(s.servers["a"])
+		if _, note, err := leader.Rescue(s.ctx(), new(bytes.Buffer)); err != nil || note != "" {
+			s.Errorf("with every entry applied: %q, %v", note, err)
+		}
+		s.crash("bc")
+		_, _, err := s.servers["a"].Start([]byte("uncommitted"))
+		s.must(err)
+		info, note, err := leader.Rescue(s.ctx(), new(bytes.Buffer))
+		if want := fmt.Sprintf("ends later, at entry %d of term %d", info.Index+1, info.Term); err != nil || !strings.Contains(note, want) {
+			s.Errorf("got %q, %v, want %q", note, err, want)
+		}
+	})
+}
+
+func TestWaitingServerKeepsThePeerWithLaterWrites(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.loseMajority()
+		later, _ := s.check("b")
+		stale, _ := s.check("c")
+		s.must(cluster.Recover(s.dir("c"), address("c")))
+		s.start("abc")
+		time.Sleep(10 * time.Second)
+		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "recovered at "+stale)
+		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "It has last "+later+", so it may have later writes")
+		s.crash("abc")
+		s.must(cluster.Recover(s.dir("b"), address("b")))
+		s.start("abc")
+		time.Sleep(10 * time.Second)
+		s.is(s.servers["b"].Health(), raft.ErrNoLeader, "move its files aside")
+		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "move this server's files aside")
+		s.crash("c")
+		s.wipe("c")
+		s.start("c")
+		s.settle("abc")
+	})
+}
+
+func TestTwoEqualRecoveredDirectoriesAgreeOnWhichToKeep(t *testing.T) {
+	run(t, "ab", func(s *site) {
+		s.create("ab")
+		s.crash("ab")
+		s.copyDir("a", "b")
+		for _, host := range hosts("ab") {
+			s.must(cluster.Recover(s.dir(host), address(host)))
+		}
+		s.start("ab")
+		time.Sleep(10 * time.Second)
+		s.is(s.servers["a"].Health(), raft.ErrNoLeader, "move its files aside")
+		s.is(s.servers["b"].Health(), raft.ErrNoLeader, "move this server's files aside")
+	})
+}

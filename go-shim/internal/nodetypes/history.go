@@ -1,0 +1,41 @@
+package nodetypes
+
+import (
+	"cmp"
+	"fmt"
+)
+
+// Position is the place of an entry in a cluster's log.
+type Position struct{ Index, Term uint64 }
+
+// Compare orders positions as Raft orders logs: by term, and then by index (Raft paper, §5.4.1).
+func (p Position) Compare(other Position) int {
+	return cmp.Or(cmp.Compare(p.Term, other.Term), cmp.Compare(p.Index, other.Index))
+}
+
+// String has the form that the manual tells an operator to compare.
+func (p Position) String() string { return fmt.Sprintf("entry %d of term %d", p.Index, p.Term) }
+
+// History says how far a log has the clients' writes. A restore or a recovery appends entries in a new term, which
+// would make a stale log look later than one with more writes. So Last stays before those entries, and before all
+// others, until a command follows. The other entries do count, because a no-op can commit the commands before it.
+type History struct {
+	Last Position
+	// Recovered was Last at the latest restore or recovery. It is zero if the log shows none.
+	Recovered Position
+}
+
+// EndsAtRecovery reports whether no command has followed a restore or a recovery.
+func (h History) EndsAtRecovery() bool { return h.Recovered.Index > 0 && h.Last == h.Recovered }
+
+// RecoveryNote returns a sentence that says with which others Last can be compared, or "" if there was no recovery.
+func (h History) RecoveryNote() string {
+	switch {
+	case h.EndsAtRecovery():
+		return fmt.Sprintf("It was restored or recovered at %v and has no later write, so compare it with the cluster that it came from.", h.Recovered)
+	case h.Recovered.Index > 0:
+		return fmt.Sprintf("It was restored or recovered at %v and has later writes, so compare it only with its own cluster.", h.Recovered)
+	default:
+		return ""
+	}
+}

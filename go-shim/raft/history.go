@@ -1,0 +1,108 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/nodetypes"
+)
+
+// history follows the entries of a log, in order.
+type history struct {
+	nodetypes.History
+	term uint64 // of the latest entry, even if Last leaves it out
+}
+
+// historyAfter returns the history of a log that begins after a snapshot, or at the start if index is 0.
+func historyAfter(index, term uint64) history {
+	return history{nodetypes.History{Last: nodetypes.Position{Index: index, Term: term}}, term}
+}
+
+// follow takes the next entries. A leader begins its term with a no-op, so only a recovery begins a term above 1
+// with a membership change.
+func (h *history) follow(entries []core.Entry) {
+	for i := range entries {
+		entry := &entries[i]
+		isCommand := !entry.Noop && !entry.Change
+		switch {
+		case entry.Change && entry.Term > max(h.term, 1):
+			h.Recovered = h.Last
+		case isCommand || !h.EndsAtRecovery():
+			h.Last = nodetypes.Position{Index: entry.Index, Term: entry.Term}
+		}
+		h.term = entry.Term
+	}
+}
+
+// InspectHistory returns the history of a stopped server's whole log, given what Inspect has returned for it.
+// It is for Pontoon's own packages, and can change in any release.
+func InspectHistory(storage Storage, info nodetypes.StorageInfo) (nodetypes.History, error) {
+	described := describeStorage(storage)
+	stored, err := described.loadOutline()
+	if err != nil {
+		return nodetypes.History{}, err
+	}
+	if stored.latestRecovery().end == 0 {
+		return historyAfter(info.LastIndex, info.LastTerm).History, nil
+	}
+	// Only the core can tell a command from a no-op that is stored with the identity, so it delivers the log.
+	stored.CommitIndex = info.LastIndex
+	machine, err := described.inspectionCore(info.ID, &stored)
+	if err != nil {
+		return nodetypes.History{}, err
+	}
+	defer machine.Free()
+	h := historyAfter(stored.Snapshot.Index, stored.Snapshot.Term)
+	for delivered := stored.Snapshot.Index; delivered < info.LastIndex; {
+		entries, err := described.nextEntries(machine)
+		if err != nil {
+			return nodetypes.History{}, fmt.Errorf("raft: reading the log after entry %d: %w", delivered, err)
+		}
+		if h.follow(entries); len(entries) > 0 {
+			delivered = entries[len(entries)-1].Index
+		}
+	}
+	return h.History, nil
+}
+
+// nextEntries returns the next committed entries of a core that no node runs. It returns none if it had to load them.
+func (s *describedStorage) nextEntries(machine *core.Node) ([]core.Entry, error) {
+	batch, err := machine.Apply(batchBytes)
+	if err == core.ErrNoWork && s.Log != nil {
+		return nil, s.loadInto(machine)
+	} else if err != nil {
+		return nil, err
+	}
+	if count := len(batch.Entries); count > 0 && batch.Entries[count-1].Change {
+		_, err = machine.ApplyChange(0, true)
+	}
+	return batch.Entries, err
+}
+
+// loadInto gives a core the entries that it needs from the log on disk.
+func (s *describedStorage) loadInto(machine *core.Node) error {
+	load, err := machine.Load()
+	if err != nil {
+		return err
+	}
+	result := errors.New("the storage does not have it")
+	err = s.Log.Read(load, func(entries core.Loaded) {
+		if !entries.IsEmpty() {
+			_, result = machine.LoadDone(0, entries)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return result
+}
+
+// lastPosition returns the position by which the log of a running node is compared. The caller holds mu.
+func (n *Node) lastPosition() nodetypes.Position {
+	r := n.replica
+	if r.refresh(); r.applier.applied >= r.state.LastIndex {
+		return r.applier.history.Last
+	}
+	return nodetypes.Position{Index: r.state.LastIndex, Term: r.state.LastTerm} // the other entries may be commands
+}
