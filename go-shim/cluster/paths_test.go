@@ -352,6 +352,7 @@ func TestRescuesShareOneFileAndCloseIt(t *testing.T) {
 		s.start("a")
 		server := s.servers["a"]
 		s.must(server.Init(s.ctx()))
+		fsm.saves.Store(0)
 		s.write("a")
 		s.wipe("a")
 		time.Sleep(5 * time.Second)

@@ -1,0 +1,102 @@
+//go:build go1.25
+
+package cluster_test
+
+import (
+	"errors"
+	"io"
+	"sync/atomic"
+	"testing"
+
+	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/raft"
+)
+
+// startWith starts a server whose FSM already holds commands.
+func (s *site) startWith(host string, isDurable bool, commands ...string) {
+	s.Helper()
+	fsm := &durableList{list: list{commands: commands}}
+	if s.fsm = &fsm.list; isDurable {
+		s.fsm = fsm
+	}
+	s.start(host)
+	s.fsm, s.lists[host] = nil, &fsm.list
+}
+
+func TestEveryServerStartsFromTheStateAtInit(t *testing.T) {
+	for name, c := range map[string]struct {
+		isDurable bool
+		tailBytes int
+		loaded    []string
+	}{
+		"in memory":  {loaded: []string{"old", "data"}},
+		"with tail":  {loaded: []string{"old", "data"}, tailBytes: 1 << 20},
+		"durable":    {loaded: []string{"old", "data"}, isDurable: true},
+		"empty init": {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, "abc", func(s *site) {
+				s.configure(func(node *raft.Config) { node.SnapshotBytes, node.LogTailBytes = 0, c.tailBytes })
+				s.written = append(s.written, c.loaded...)
+				s.startWith("a", c.isDurable, c.loaded...)
+				s.startWith("b", c.isDurable)
+				s.startWith("c", c.isDurable, "other data")
+				s.must(s.servers["a"].Init(s.ctx()))
+				s.write("b")
+				s.settle("abc")
+				s.crash("a")
+				s.write("b")
+				s.startWith("d", c.isDurable) // it joins through a leader that never had the data of its own
+				s.startWith("a", c.isDurable)
+				s.settle("abcd")
+			})
+		})
+	}
+}
+
+func TestOnlyServerKeepsTheStateAtInitInARestart(t *testing.T) {
+	run(t, "a", func(s *site) {
+		s.written = []string{"old"}
+		s.startWith("a", false, "old")
+		s.must(s.servers["a"].Init(s.ctx()))
+		s.crash("a")
+		s.start("a")
+		s.settle("a")
+	})
+}
+
+// decliningList takes no snapshot until it is allowed to.
+type decliningList struct {
+	list
+	isAllowed atomic.Bool
+}
+
+func (d *decliningList) Save() (func(io.Writer) error, error) {
+	if !d.isAllowed.Load() {
+		return nil, errors.New("declined")
+	}
+	return d.list.Save()
+}
+
+func TestNoServerJoinsBeforeTheStateAtInitIsSaved(t *testing.T) {
+	for _, isInitRepeated := range []bool{false, true} {
+		run(t, "ab", func(s *site) {
+			fsm := &decliningList{list: list{commands: []string{"old"}}}
+			s.fsm, s.written = fsm, []string{"old"}
+			s.start("a")
+			s.fsm, s.lists["a"] = nil, &fsm.list
+			s.start("b")
+			s.is(s.servers["a"].Init(s.ctx()), raft.ErrSnapshotFailed, "run it again")
+			s.is(s.servers["a"].AddServer(s.ctx(), s.member("b")), raft.ErrSnapshotFailed, "declined")
+			if isInitRepeated {
+				s.crash("ab")
+				s.startWith("a", false, "old")
+				s.is(s.servers["a"].Init(s.ctx()), cluster.ErrInitialized, "")
+				s.crash("a")
+				s.start("ab")
+			}
+			fsm.isAllowed.Store(true)
+			s.settle("ab")
+		})
+	}
+}
