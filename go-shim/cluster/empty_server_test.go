@@ -23,7 +23,8 @@ import (
 func (s *site) expectWaiting(host, member string) {
 	s.Helper()
 	time.Sleep(30 * time.Second)
-	s.expectAdvice(fmt.Sprint(s.servers[host].Health()), "RAFT REMOVE "+member)
+	s.expectAdvice(fmt.Sprint(s.servers[host].Health()), "RAFT REMOVE ")
+	s.is(s.servers[host].Health(), raft.ErrNotAdmitted, "is the member at "+member)
 	s.is(s.servers[host].Health(), raft.ErrNotAdmitted, "Server.Remove")
 	if state := s.servers[host].State(); state.Term != 0 || len(s.lists[host].commands) > 0 {
 		s.Fatalf("the empty server has received data: %+v", state)
@@ -91,7 +92,7 @@ func TestEmptyServerLogsWhyItWaitsAndJoinsAfterTheRemoval(t *testing.T) {
 			s.must(s.servers["b"].Remove(s.ctx(), address("c")))
 			s.settle("abc")
 			s.crash("c")
-			s.expectAdvice(log.String(), "RAFT REMOVE c:7001")
+			s.expectAdvice(log.String(), "RAFT REMOVE ")
 		})
 	}
 }
@@ -147,7 +148,7 @@ func TestLearnerAtAMembersAddressWaitsAndSurvivesTheRemoval(t *testing.T) {
 		s.start("c")
 		s.must(s.servers["a"].AddServer(s.ctx(), raft.Member{ID: s.member("c").ID, Address: address("c"), Learner: true}))
 		time.Sleep(30 * time.Second)
-		s.is(s.servers["c"].Health(), raft.ErrNotAdmitted, "RAFT REMOVE c:7001")
+		s.is(s.servers["c"].Health(), raft.ErrNotAdmitted, "is the member at c:7001")
 		s.must(s.servers["b"].Remove(s.ctx(), address("c")))
 		s.settle("abc")
 	})

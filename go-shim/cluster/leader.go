@@ -44,7 +44,8 @@ func (s *Server) checkSilentMembers(invited []status) error {
 		}
 		if m, ok := s.replier(s.ctx, st.at); ok && m.ID != here[0].ID && !s.awaitsVote(m) {
 			if !s.awaitsVote(here[0]) {
-				return fmt.Errorf("the member at %s replies at %s too, in place of server %d: correct that name, or remove %[2]s", raftAddress(m.Address), st.at, here[0].ID)
+				return fmt.Errorf("the member at %s replies at %s too, in place of server %d: correct that name. "+
+					"Only if that server is gone for good, remove server %[3]d", raftAddress(m.Address), st.at, here[0].ID)
 			}
 			_ = s.awaitChange(s.ctx, joinRequest(m, 0)) // the next round tries again
 		}

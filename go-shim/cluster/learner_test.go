@@ -164,3 +164,23 @@ func TestReplicaAddedByAddServerIsPromotedOnlyByTheOperator(t *testing.T) {
 		}
 	})
 }
+
+func TestReplicaThatStopsAtAnyMomentOfItsJoinJoinsAfterARestart(t *testing.T) {
+	for _, isFollowerSilent := range []bool{false, true} { // the leader then takes longer for each step
+		for stop := 2 * time.Millisecond; stop < 6*time.Second; stop += stop / 2 {
+			run(t, "abc", func(s *site) {
+				s.setLearners("x")
+				s.create("abc")
+				if isFollowerSilent {
+					s.down.Store("c", true)
+				}
+				s.start("x")
+				time.Sleep(stop)
+				s.crash("x")
+				s.down.Clear()
+				s.start("x")
+				s.settle("Xabc")
+			})
+		}
+	}
+}

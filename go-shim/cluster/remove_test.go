@@ -5,6 +5,8 @@ package cluster_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -73,4 +75,35 @@ func TestRemoveSucceedsOnlyWhenTheRemovedLeaderHasSteppedDown(t *testing.T) {
 		s.down.Store("a", true) // it keeps leading, because it gets no replies
 		calls.Wait()
 	})
+}
+
+func TestRemovalThatAWaitingServerNamesCanBeRepeated(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		s.crash("c")
+		s.wipe("c")
+		s.start("c")
+		s.expectWaiting("c", address("c"))
+		named := regexp.MustCompile(`RAFT REMOVE (\S+)`).FindStringSubmatch(s.servers["c"].Health().Error())[1]
+		for _, caller := range hosts("babc") {
+			s.must(s.servers[caller].Remove(s.ctx(), named))
+			s.settle("abc")
+		}
+	})
+}
+
+func TestRemoveTakesAnyMembersIDAndNoOther(t *testing.T) {
+	for _, target := range hosts("abc") {
+		run(t, "abc", func(s *site) {
+			s.create("abc")
+			for _, unknown := range []string{"0", "7"} {
+				s.is(s.servers["b"].Remove(s.ctx(), unknown), raft.ErrMembers, "no member has the ID "+unknown)
+			}
+			id := fmt.Sprint(s.member(target).ID)
+			s.must(s.servers["b"].Remove(s.ctx(), id))
+			s.must(s.servers["b"].Remove(s.ctx(), id))
+			s.crash(target)
+			s.settle(strings.ReplaceAll("abc", target, ""))
+		})
+	}
 }

@@ -28,11 +28,12 @@ func (f *fire) wipe(p *process) {
 // unmount starts a server without its volume, and later with it.
 func (f *fire) unmount(p *process) {
 	f.settle()
+	id := f.serverID(p)
 	p.kill()
 	f.onDirectory(p, f.TempDir(), func() {
 		f.until(fmt.Sprintf("server %d waits for its volume", p.id), func() bool {
 			_, err := f.query(p, "RAFT", "MEMBERS")
-			return strings.Contains(fmt.Sprint(err), "RAFT REMOVE "+p.proxy.address)
+			return strings.Contains(fmt.Sprint(err), fmt.Sprint("RAFT REMOVE ", id))
 		})
 	})
 }

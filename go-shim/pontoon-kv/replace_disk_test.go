@@ -37,14 +37,16 @@ func TestEmptyDirectoryWaitsForOneCommandAndJoinsUnderANewID(t *testing.T) {
 	c.must(os.RemoveAll(lost.folder))
 	status := free(t)
 	c.start(lost, "-status", status)
-	advice := regexp.MustCompile("volume is mounted.*RAFT REMOVE " + regexp.QuoteMeta(lost.proxy.address))
+	advice := regexp.MustCompile(fmt.Sprint("volume is mounted.*RAFT REMOVE ", before))
 	c.until("/health and the log name the volume and the command", func() bool {
 		return advice.MatchString(get(status, "/health")) && advice.MatchString(c.output(lost))
 	})
-	if output, err := run(os.Args[0], nil, "send", first.clients, "RAFT", "REMOVE", lost.proxy.address); err != nil {
-		t.Fatal(output)
+	for range 2 { // the second command must not remove the replacement
+		if output, err := run(os.Args[0], nil, "send", first.clients, "RAFT", "REMOVE", fmt.Sprint(before)); err != nil {
+			t.Fatal(output)
+		}
+		c.settleAll(c.all)
 	}
-	c.settleAll(c.all)
 	if c.serverID(lost) == before {
 		t.Errorf("the new disk has the ID %d again", before)
 	}
@@ -80,7 +82,7 @@ func TestRescueSavesTheOnlyCopyWhereABackupFails(t *testing.T) {
 	if output, err := run(os.Args[0], nil, "backup", p.clients, path); err == nil || !strings.Contains(output, "pontoon-kv rescue") {
 		t.Fatalf("backup: %v\n%s", err, output)
 	}
-	index := "up to entry " + c.info(p)["applied_index"] + ","
+	index := "up to entry " + c.info(p)["applied_index"] + " of term "
 	if output, err := run(os.Args[0], nil, "rescue", p.clients, path); err != nil || !strings.Contains(output, index) {
 		t.Fatalf("rescue, want %q: %v\n%s", index, err, output)
 	}
@@ -123,5 +125,19 @@ func TestFilesThatAreMovedAsideStayIntactAndOutOfTheWay(t *testing.T) {
 	}
 	if len(moved) != 2 {
 		t.Errorf("the old files are in %q", moved)
+	}
+}
+
+func TestRescuePrintsThatTheServerWasRecovered(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	p := c.all[0]
+	c.expect(p, "SET paid yes", "+OK")
+	p.kill()
+	c.must(recoverCommand([]string{p.folder}))
+	c.start(p)
+	c.expect(p, "GET paid", "yes")
+	if output, err := run(os.Args[0], nil, "rescue", p.clients, c.path("backup", 0)); err != nil || !strings.Contains(output, "recovered at entry") {
+		t.Errorf("rescue: %v\n%s", err, output)
 	}
 }
