@@ -54,7 +54,8 @@
 //     test recovers a duplicate of it. The result must serve, with all writes that the server had applied.
 //  3. Acknowledged writes survive. Nothing erases a write from the last directory that has it, and no
 //     message advises the operator to do so. A server with some files missing does not start with less data.
-//     The servers of a cluster apply the same writes.
+//     The servers of a cluster apply the same writes. Of two directories, even recovered ones, the
+//     one for which check prints the later entry has every write that the other's server has applied.
 //  4. There are no false alarms. ErrInvariant occurs only after a rollback, and must say that the
 //     histories differ. ErrIdentity occurs only if a server has another server's storage, or if another
 //     cluster runs at a member's address.

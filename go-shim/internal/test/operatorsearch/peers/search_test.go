@@ -28,6 +28,7 @@ var regressions = map[string]string{
 	"another spelling during a join":                    "3 init bound formatted files 0; wipe 1 0 0 14; respell 1 0 0 0",
 	"old disk returns beside another spelling":          "3 init bound formatted files 0; respell 1 0 0 60; old-disk 0 0 0 0",
 	"reboots without volumes":                           "3 init bound formatted files 0; no-volume 1 0 0 0; no-volume 2 0 0 0; old-disk 0 0 0 0; old-disk 0 0 0 0",
+	"recovery of a stale server":                        "3 init bound formatted files 0; kill 2 0 0 0; write 0 0 0 0; recover 2 0 6 0; recover 2 0 6 0",
 	"recovery on every server":                          "3 init bound formatted files 0; recover-each 0 0 0 0",
 	"recovery beside a serving majority":                "3 init bound formatted files 0; recover 1 0 6 0",
 	"snapshot file that the server has removed":         "1 init bound formatted durable 0; short-disk 0 0 0 0",

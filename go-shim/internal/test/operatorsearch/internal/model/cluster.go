@@ -12,6 +12,8 @@ type cluster struct {
 	home           *host         // where it was created
 	initial        []raft.Member // the Bootstrap that created it, or nil
 	isDerived      bool          // it was recovered or restored
+	origin         *cluster      // whose writes it then ended with, or nil if that is not known
+	inherited      int           // the number of writes that it then had
 	wasRolledBack  bool          // and that may have gone undetected
 	isForkPossible bool          // see mayBeForked
 	hadOldDisk     bool          // a member has returned to a disk that had been replaced
@@ -59,12 +61,16 @@ func (w *world) newCluster(id uint64, home *host) *cluster {
 func (w *world) derive(h *host, writes []string) {
 	c := w.newCluster(0, h)
 	c.initial, c.isDerived, c.acknowledged, c.kept = nil, true, writes, slices.Clone(writes)
+	c.origin = h.dir.lastWriter()
 	h.dir.cluster, h.dir.isFounder, h.dir.isRewritten, h.dir.applied = c, true, false, common(h.dir.applied, writes)
 	w.forfeit()
 	w.driver.start(h)
 	if h.server != nil {
 		c.id = h.server.node.Identity().Cluster
 	}
+	stored, _, _ := h.dir.writes()
+	c.inherited = len(stored)
+	w.checkRanking(c.origin)
 	self := raft.Member{ID: h.id, Address: h.address}
 	c.members, c.given[self], c.good[h.id] = []raft.Member{self}, true, placement{h.number, h.dir}
 }

@@ -55,6 +55,9 @@ func (w *world) checkDirectories() {
 			w.Violate(lastCopy, "the last copy is erased", "%v", lost)
 		}
 		c.knownCommitted = committed
+		if len(c.history) <= c.inherited {
+			w.checkRanking(c.origin)
+		}
 	}
 }
 

@@ -39,9 +39,13 @@ type peersLibrary struct {
 	remove     func(*peers.Server, context.Context, string) error
 	recover    func(dir, address string) error
 	health     func(*peers.Server) error
+	check      func(dir string) (string, error)
 }
 
-var realPeers = peersLibrary{peers.Open, (*peers.Server).Init, (*peers.Server).Remove, peers.Recover, (*peers.Server).Health}
+var realPeers = peersLibrary{
+	peers.Open, (*peers.Server).Init, (*peers.Server).Remove, peers.Recover, (*peers.Server).Health,
+	func(dir string) (string, error) { return datadir.Dir(dir).Verify() },
+}
 
 // peersWorld is the driver of package cluster.
 type peersWorld struct {
@@ -144,7 +148,7 @@ func (w *peersWorld) tryRecoveryOf(h *host, dir *directory) {
 
 // recoverAt checks a directory, as the command check does, and recovers it.
 func (w *peersWorld) recoverAt(dir *directory, h *host) error {
-	if _, err := datadir.Dir(dir.path).Verify(); err != nil {
+	if _, err := w.library.check(dir.path); err != nil {
 		w.Violate(notStranded, "check rejects a directory", "%v", err)
 	}
 	dir.spelling = 0

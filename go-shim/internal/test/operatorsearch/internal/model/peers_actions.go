@@ -3,6 +3,7 @@ package model
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -139,10 +140,10 @@ func (w *peersWorld) removeLost(h *host) {
 	if at < 0 {
 		return
 	}
-	server, address := w.running()[at], h.spell(lost.spelling)
+	server, id := w.running()[at], fmt.Sprint(lost.owner)
 	w.noteRemoval(h, false)
-	w.Note("at %v, remove the lost member %s", server.host, address)
-	w.request(func(ctx context.Context) error { return w.library.remove(server.peer, ctx, address) })
+	w.Note("at %v, remove the lost member %s", server.host, id)
+	w.request(func(ctx context.Context) error { return w.library.remove(server.peer, ctx, id) })
 }
 
 func (w *peersWorld) transfer(s step) {

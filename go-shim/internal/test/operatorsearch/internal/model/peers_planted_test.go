@@ -3,6 +3,7 @@ package model
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -70,6 +71,13 @@ func TestPeersChecksFindPlantedFaults(t *testing.T) {
 						config.Peers = nil
 					}
 					return peers.Open(config, fsm)
+				}
+			}},
+		{"check that counts the entries of a recovery", search.Violation(lastCopy, "the directory with the latest entry lacks writes"),
+			"3 init bound formatted files 0; kill 2 0 0 0; write 0 0 0 0; recover 2 0 6 0", func(l *peersLibrary) {
+				l.check = func(dir string) (string, error) {
+					info, err := datadir.Dir(dir).Inspect()
+					return fmt.Sprintf("Server 1, last entry %d of term %d. It has no later write.", info.LastIndex, info.LastTerm), err
 				}
 			}},
 		{"init that ignores silent peers", search.Violation(oneCluster, "init ignores a cluster"),

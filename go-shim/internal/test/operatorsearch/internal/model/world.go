@@ -59,6 +59,8 @@ type driver interface {
 	observe(c *cluster, write string)
 	// checkServer checks which addresses a server names.
 	checkServer(s *server)
+	// rank returns what an operator learns about a directory that no server runs on.
+	rank(dir *directory) (ranking, error)
 	// expectsIdentityError reports whether a server has a reason to exit with ErrIdentity.
 	expectsIdentityError(s *server) bool
 }
