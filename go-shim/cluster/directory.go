@@ -51,7 +51,7 @@ func (c *Config) inspect() (nodetypes.StorageInfo, error) {
 	case info.AwaitsAddress:
 	case info.Address == "":
 		err = fmt.Errorf("%w: %s has data but no address, so its server was removed or had not finished joining: "+
-			"keep it until the cluster serves, and start with an empty directory", ErrWrongAddress, c.Dir)
+			"keep it, because it may be the last copy. "+addAgain, ErrWrongAddress, c.Dir)
 	case !c.matches(raftAddress(info.Address)):
 		stored := raftAddress(info.Address)
 		advice := adviseOnAddress(stored, info.IsOnlyVoter)
@@ -63,9 +63,12 @@ func (c *Config) inspect() (nodetypes.StorageInfo, error) {
 	return info, err
 }
 
+// addAgain has a condition, because a mistake in a shared configuration makes every server reject its directory.
+const addAgain = "Only if the other servers have a leader and your data, move this server's files aside, and start it empty"
+
 // adviseOnAddress returns the steps for a directory whose stored address is not the configured one.
 func adviseOnAddress(stored string, isOnlyVoter bool) string {
-	const recoverOne = "stop all servers, recover only the directory with the latest entry, and start the others with empty directories"
+	const recoverOne = "stop all servers, recover only the directory with the latest entry, move the others' files aside, and start them empty"
 	isUsable := checkAddress(stored) == nil // a stored address can be a wildcard
 	switch {
 	case !isUsable && isOnlyVoter:
@@ -75,7 +78,7 @@ func adviseOnAddress(stored string, isOnlyVoter bool) string {
 	case isOnlyVoter:
 		return "start it at its own address. To move it, or to make a separate cluster from a copy, recover it first"
 	default:
-		return "start it at its own address, or add this server with an empty directory. To move the whole cluster, " + recoverOne +
+		return "start it at its own address. " + addAgain + ". To move the whole cluster, " + recoverOne +
 			". To make a separate cluster from a copy, recover it first"
 	}
 }

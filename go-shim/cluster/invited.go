@@ -25,7 +25,7 @@ func (s *Server) clusterExists(found string, servers ...string) error {
 		return fmt.Errorf("%w: %s", ErrInitialized, found)
 	}
 	return fmt.Errorf("%w: %s: %s. Only if you want a separate cluster here: restart that cluster's servers "+
-		"without %s in their peers, remove this server from it, and start this server with an empty directory",
+		"without %s in their peers, remove this server from it, move its files aside, and start it empty",
 		ErrInitialized, found, joinCause(s.config.Address, unlisted, inviters), s.config.Address)
 }
 

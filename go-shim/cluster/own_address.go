@@ -58,7 +58,8 @@ func (s *Server) checkSuppliedListener(info nodetypes.StorageInfo) error {
 }
 
 func errOtherProcess(address string) error {
-	return fmt.Errorf("%w: another process already replies at %s: stop it, or give this server an address of its own", ErrWrongAddress, address)
+	return fmt.Errorf("%w: another process already replies at %s, and may have later writes: leave it running. "+
+		"Give a new server an address of its own, and recover a copy of a directory before you start it elsewhere", ErrWrongAddress, address)
 }
 
 // checkOwnAddress tests an address that the server has not bound. An only voter must be reached there,

@@ -193,7 +193,7 @@ func TestClusterWithoutAnIDTakesNoWriteUntilItsMissingMemberIsRemoved(t *testing
 // These directories cannot open at the addresses where their servers now are.
 func TestFixtureAtAnotherAddressOpensAfterTheAdvisedRecovery(t *testing.T) {
 	t.Parallel()
-	const recoverOne = "stop all servers, recover only the directory with the latest entry, and start the others with empty directories"
+	const recoverOne = "stop all servers, recover only the directory with the latest entry, move the others' files aside, and start them empty"
 	for name, advice := range map[string]string{
 		"315f012f-wildcard": "no server can have the stored address, so " + recoverOne,
 		"315f012f-moving":   "To move the whole cluster, " + recoverOne,

@@ -18,7 +18,7 @@ func TestLeaderShowsAStoppedMember(t *testing.T) {
 	c.expect(leader, "CLUSTER NODES", stopped.clients+"@0 slave,fail ", " disconnected")
 	c.expect(c.all[1], "RAFT MEMBERS", stopped.proxy.address, "leader")
 	c.expect(leader, "RAFT REMOVE "+stopped.clients, "no member has the address")
-	c.expect(leader, "RAFT REMOVE "+c.all[1].proxy.address, "FORCE", fmt.Sprintf("server %d is %s", c.serverID(stopped), stopped.proxy.address))
+	c.expect(leader, "RAFT REMOVE "+c.all[1].proxy.address, "only if it is lost for good", fmt.Sprintf("server %d is %s", c.serverID(stopped), stopped.proxy.address))
 	c.expect(c.all[1], "RAFT REMOVE "+stopped.proxy.address, "+OK")
 	if id, err := parseID(nodeName(16)); id != 16 {
 		t.Errorf("the name of server 16 is read as %d, %v", id, err)

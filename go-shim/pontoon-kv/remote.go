@@ -135,7 +135,11 @@ func (r *remote) callWhileAlive(a access, to io.Writer, size int64, args []strin
 		}
 	}()
 	r.conn.expect(0, changeTimeout)
-	return r.explain(r.exchange(to, size, args))
+	err := r.explain(r.exchange(to, size, args))
+	if errors.Is(err, errNoReply) {
+		return fmt.Errorf("%w. The command may have been executed, so check that before you repeat it", err)
+	}
+	return err
 }
 
 // callOnce sends one command to one server.
@@ -158,6 +162,8 @@ func rejectionIn(err error) string {
 	return string(rejected)
 }
 
+var errNoReply = errors.New("no reply")
+
 // explain adds the address and the likely cause to an error that does not name them.
 func (r *remote) explain(err error) error {
 	isOutputError := errors.As(err, new(*fs.PathError))
@@ -169,7 +175,7 @@ func (r *remote) explain(err error) error {
 	case errors.Is(err, resp.ErrInvalid):
 		return fmt.Errorf("%s sent an %w", r.at, err)
 	}
-	return fmt.Errorf("no reply from %s, which must be a server's -clients address (with TLS, give -clients-ca): %w", r.at, err)
+	return fmt.Errorf("%w from %s, which must be a server's -clients address (with TLS, give -clients-ca): %w", errNoReply, r.at, err)
 }
 
 // pacedConn limits the time of a reply.

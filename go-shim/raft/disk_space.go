@@ -129,7 +129,7 @@ func (r *replica) warnOfLowSpace() {
 		if s.plan.Tightest == s.log {
 			dir = s.logDir
 		}
-		r.logLater(slog.LevelWarn, "raft: disk space is low: enlarge the volume or remove other files",
+		r.logLater(slog.LevelWarn, "raft: disk space is low: enlarge the volume, or remove other files outside the data directory",
 			"directory", dir, "free", free, "needed", needed)
 	case free/2 >= needed && !r.hasExtraFiles():
 		s.isLowLogged = false

@@ -147,7 +147,7 @@ func (r *replica) noteCorruptLog(cause error) {
 	case r.disk.isTruncated:
 		cause = nil // the truncation explains the failed reads, and the log retires no file after it
 	case cause != nil && !wasCorrupt:
-		r.logLater(slog.LevelError, "raft: a log file is corrupt, and this server cannot restart until it is removed", "error", cause)
+		r.logLater(slog.LevelError, "raft: a log file is corrupt: keep this server running and delete nothing, while it replaces that file", "error", cause)
 	case cause == nil && wasCorrupt:
 		r.logLater(slog.LevelInfo, "raft: the corrupt log file is removed")
 	}

@@ -88,7 +88,7 @@ func (next *nextVoters) silenceError(silent []uint64) error {
 		return fmt.Errorf("%w: the voters would be %v, and %s must reply first", core.ErrBusy, next.ids, serverList(silent))
 	}
 	return fmt.Errorf("%w: %w: the voters would be %v, and %v did not reply within an election timeout: "+
-		"remove those first, or force the removal", ErrMembers, ErrNoMajority, next.ids, silent)
+		"start those, and try again. Remove one first only if it is lost for good", ErrMembers, ErrNoMajority, next.ids, silent)
 }
 
 func serverList(ids []uint64) string {

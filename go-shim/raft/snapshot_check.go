@@ -59,7 +59,8 @@ func (n *Node) isUnusable(ctx context.Context, index uint64, name string) bool {
 
 // remedy is the advice for a server that has lost a part of its files.
 const remedy = "keep this server's files, which may be the last copy: " +
-	"if the other servers serve without it, move its files aside and start it empty, under a new ID if you choose the IDs"
+	"only if a majority of the voters is healthy without it, stop it, move its files aside and start it empty, " +
+	"one server at a time, and under a new ID if you choose the IDs"
 
 // openChecked opens the snapshot file that an encoded reference names.
 func openChecked(dir string, encoded []byte) (*checked, error) {

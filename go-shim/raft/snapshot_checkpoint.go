@@ -107,7 +107,7 @@ func (c *Config) isRestored(stored *Stored) bool {
 
 // aheadError describes a DurableFSM that has applied entries beyond the log's last index.
 func (c *Config) aheadError(stored *Stored, index, last uint64) error {
-	advice := "put the server's log back; " + remedy
+	advice := "put the server's log back, but no older copy; " + remedy
 	if c.isRestored(stored) {
 		advice = "the log begins with a restored backup, so move the state machine's files from before that aside"
 	}

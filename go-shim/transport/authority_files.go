@@ -58,8 +58,8 @@ func (p pairFiles) ensureAuthority(cluster string) error {
 		return fmt.Errorf("creating an authority: %w", err)
 	}
 	if !exists(p.certificate) {
-		return fmt.Errorf("%s is missing, but its key exists: copy authority.crt back from a server's directory, "+
-			"or use an empty directory for a new authority", p.certificate)
+		return fmt.Errorf("%s is missing, but its key exists: keep the key, and copy authority.crt back from a server's directory. "+
+			"A new authority needs another directory", p.certificate)
 	}
 	return nil
 }

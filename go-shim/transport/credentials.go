@@ -39,7 +39,8 @@ type credentials struct {
 }
 
 var errNewAuthority = errors.New("the reloaded certificate comes from a new authority, and no server has connected with it yet: " +
-	"put the previous files back, unless all servers have the new authority. Then restart one server to test it")
+	"if you are replacing the authority, finish that on all servers, and restart one to test it. " +
+	"Only if the change was a mistake, put the previous files back")
 
 // newCredentials checks that a result of LoadTLS has a certificate of this server.
 func (o *Options) newCredentials(config *tls.Config) (*credentials, error) {

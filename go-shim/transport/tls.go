@@ -44,8 +44,9 @@ func (t *TCP) verifyClientHost(certificate *x509.Certificate, ownNamesID bool) e
 			return nil
 		}
 	}
-	return fmt.Errorf("its certificate (%v) names neither a server ID nor a member's host: if it is a new server, "+
-		"first give this server a certificate for its host", certificate.Subject)
+	return fmt.Errorf("its certificate (%v) names neither a server ID nor a member's host: only if it is a new server, "+
+		"and this cluster alone uses the authority, give this server a certificate for its host, "+
+		"after which every certificate of that authority can join", certificate.Subject)
 }
 
 var serverNames = regexp.MustCompile(`^server-\d+\.pontoon$`)

@@ -77,7 +77,7 @@ func ReadPEM(path string) ([]byte, error) {
 	case block == nil:
 		return nil, fmt.Errorf("%s has no complete PEM block from a -----BEGIN line to an -----END line", path)
 	case strings.Contains(block.Type+block.Headers["Proc-Type"], "ENCRYPTED"):
-		return nil, fmt.Errorf("%s is encrypted: remove the passphrase with openssl pkey", path)
+		return nil, fmt.Errorf("%s is encrypted: use a private copy without the passphrase, as from: umask 077; openssl pkey -in FILE -out COPY", path)
 	}
 	return clean, nil
 }

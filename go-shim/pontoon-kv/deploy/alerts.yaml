@@ -98,7 +98,8 @@ groups:
         annotations:
           description: >-
             For over a minute of the last ten, the volume had too little free space for the log and the next
-            snapshot. Enlarge it or remove other files, because the server stops if its log does not fit.
+            snapshot. Enlarge it, or remove other files outside the data directory, because the server stops if its
+            log does not fit.
       - alert: PontoonOverloaded
         expr: increase(pontoon_raft_overloaded_total[5m]) > 0
         annotations:
