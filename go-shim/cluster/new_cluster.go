@@ -18,9 +18,9 @@ import (
 // snapshot until the hold ends. The server therefore cannot lead, and is held again after a crash. See README.md.
 type heldLog struct {
 	raft.Storage
-	term      uint64             // of the recovery
-	last      nodetypes.Position // before the recovery
-	ended     chan struct{}      // closed after isAllowed is set
+	term      uint64            // of the recovery
+	history   nodetypes.History // which ends before the recovery
+	ended     chan struct{}     // closed after isAllowed is set
 	isAllowed bool
 }
 
@@ -54,7 +54,7 @@ func (s *Server) isHeld() bool {
 // err is the health of a held server.
 func (h *heldLog) err() error {
 	return fmt.Errorf("%w: this directory was restored or recovered at %v, and starts its cluster when every peer replies and is empty",
-		raft.ErrNoLeader, h.last)
+		raft.ErrNoLeader, h.history.Last)
 }
 
 // TakeSnapshot is raft.Node.TakeSnapshot. While a restored or recovered server waits for its peers, it returns
@@ -116,8 +116,17 @@ func (st status) isSameServer(other status) bool {
 	return other.ID == st.ID && other.Cluster == st.Cluster && other.Address == st.Address
 }
 
-// compareByHand is the advice for a peer whose last entry is not known.
-const compareByHand = "compare its last entry, which pontoon-kv check prints, and recover from its directory instead if that is later"
+// sharesHistory reports whether the positions of two servers belong to one cluster.
+func (st status) sharesHistory(other status) bool {
+	return slices.Contains(st.Servers, other.ID) && slices.Contains(other.Servers, st.ID)
+}
+
+const (
+	// compareByHand is the advice for a peer whose last entry is not known.
+	compareByHand = "compare its directory with pontoon-kv check, and recover from it instead if that is later"
+	// keepBoth precedes the advice for a peer that may be of another cluster.
+	keepBoth = "Each may have writes that the other lacks, and their entries cannot be compared, so check the data of both before you choose. "
+)
 
 // obstacleOf returns why a peer keeps a restored or recovered server waiting, with the remedy. It returns "" for an empty
 // peer.
@@ -128,12 +137,16 @@ func obstacleOf(peer status, own status) string {
 	case peer.err != nil:
 		return peer.String() + ", and may still serve: check the network and the certificates, or correct the peers if this directory is a copy. " +
 			"If that server is stopped, " + compareByHand + ". Otherwise move any files of it aside, and start it empty. " +
-			"Only if it is gone for good, keep it from starting again, since a majority of the old servers would serve as a second cluster, " +
+			"Only if it is gone for good, with any writes that only it had, keep it from starting again, since a majority of the old servers would serve as a second cluster, " +
 			"and restart every server without it in the peers"
 	case peer.IsHeld:
 		return peer.String() + ": keep only one such directory. " + adviseOnRival(peer, own)
 	case peer.Leader != "":
-		return peer.String() + ", which has a leader and may have later writes: to keep that cluster, move this server's files aside. " +
+		risk := keepBoth
+		if peer.sharesHistory(own) {
+			risk = ""
+		}
+		return peer.String() + ", which has a leader and may have later writes. " + risk + "To keep that cluster, move this server's files aside. " +
 			"To give it up, stop its servers, move their files aside, and start them empty. If this directory is a copy, correct the peers"
 	case !peer.IsEmpty:
 		return peer.String() + ", which may only be electing a leader: if a majority of that cluster has its disks, start those servers, " +
@@ -153,17 +166,19 @@ func adviseOnRival(peer, own status) string {
 	if peer.Last == nil {
 		return "Stop it, and " + compareByHand + ". Otherwise move its files aside, and start it empty"
 	}
+	if !peer.sharesHistory(own) {
+		return keepBoth + "To give up that server's data, move its files aside, and start it empty"
+	}
 	order := peer.Last.Compare(*own.Last)
 	isKept := order > 0 || order == 0 && peer.IsHeld && peer.Address < own.Address
 	switch {
 	case isKept && peer.IsHeld:
-		return fmt.Sprintf("It has last %v, so it has this directory's writes if both came from the same cluster: "+
+		return fmt.Sprintf("It has last %v, so it has this directory's writes: "+
 			"move this server's files aside, and start this server empty", peer.Last)
 	case isKept:
 		return fmt.Sprintf("It has last %v, so it may have later writes and must not be discarded: stop all servers, "+
 			"recover from the directory with the latest entry instead, and move this server's files aside", peer.Last)
 	default:
-		return fmt.Sprintf("It has last %v, so it has no later writes if this directory came from the same cluster: "+
-			"move its files aside, and start it empty", peer.Last)
+		return fmt.Sprintf("It has last %v, so it has no later writes: move its files aside, and start it empty", peer.Last)
 	}
 }

@@ -138,7 +138,9 @@ func TestTwoEqualRecoveredDirectoriesAgreeOnWhichToKeep(t *testing.T) {
 	run(t, "ab", func(s *site) {
 		s.create("ab")
 		s.crash("ab")
-		s.copyDir("a", "b")
+		if a, _ := s.check("a"); !strings.Contains(fmt.Sprint(s.check("b")), a) {
+			s.Fatalf("only a ends at %s", a)
+		}
 		for _, host := range hosts("ab") {
 			s.must(cluster.Recover(s.dir(host), address(host)))
 		}
@@ -146,5 +148,31 @@ func TestTwoEqualRecoveredDirectoriesAgreeOnWhichToKeep(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		s.is(s.servers["a"].Health(), raft.ErrNoLeader, "move its files aside")
 		s.is(s.servers["b"].Health(), raft.ErrNoLeader, "move this server's files aside")
+	})
+}
+
+func TestWaitingServerComparesNoEntryOfAnotherCluster(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.loseMajority()
+		old, err := datadir.Dir(s.dir("b")).Inspect()
+		s.must(err)
+		s.must(cluster.Recover(s.dir("c"), address("c")))
+		if _, note := s.check("c"); !strings.Contains(note, fmt.Sprint(old.ID)) {
+			s.Errorf("check does not name server %d:%s", old.ID, note)
+		}
+		s.peers, s.written = "ac", s.written[:len(s.written)-1] // the new cluster starts without b
+		s.start("ac")
+		s.settle("ac")
+		s.write("c")
+		s.crash("ac")
+		s.wipe("a")
+		s.must(cluster.Recover(s.dir("c"), address("c")))
+		if _, note := s.check("c"); strings.Contains(note, fmt.Sprint(old.ID)) {
+			s.Errorf("check compares the second recovery with server %d:%s", old.ID, note)
+		}
+		s.peers = "abc"
+		s.start("abc")
+		time.Sleep(10 * time.Second)
+		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "Each may have writes that the other lacks")
 	})
 }

@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/nodetypes"
@@ -59,11 +60,34 @@ func InspectHistory(storage Storage, info nodetypes.StorageInfo) (nodetypes.Hist
 		if err != nil {
 			return nodetypes.History{}, fmt.Errorf("raft: reading the log after entry %d: %w", delivered, err)
 		}
-		if h.follow(entries); len(entries) > 0 {
-			delivered = entries[len(entries)-1].Index
+		for i := range entries {
+			if err := h.replay(machine, entries[i:i+1]); err != nil {
+				return nodetypes.History{}, err
+			}
+			delivered = entries[i].Index
 		}
 	}
 	return h.History, nil
+}
+
+// replay is follow for one entry of a core that no node runs. It also notes the members before a recovery.
+func (h *history) replay(machine *core.Node, entry []core.Entry) error {
+	before := h.Recovered
+	h.follow(entry)
+	if h.Recovered != before {
+		members, err := machine.Members()
+		if err != nil {
+			return err
+		}
+		h.Origin = slices.Concat(members.Voters, members.Outgoing, members.Learners)
+		slices.Sort(h.Origin)
+		h.Origin = slices.Compact(h.Origin)
+	}
+	if !entry[0].Change {
+		return nil
+	}
+	_, err := machine.ApplyChange(0, true)
+	return err
 }
 
 // nextEntries returns the next committed entries of a core that no node runs. It returns none if it had to load them.
@@ -74,10 +98,7 @@ func (s *describedStorage) nextEntries(machine *core.Node) ([]core.Entry, error)
 	} else if err != nil {
 		return nil, err
 	}
-	if count := len(batch.Entries); count > 0 && batch.Entries[count-1].Change {
-		_, err = machine.ApplyChange(0, true)
-	}
-	return batch.Entries, err
+	return batch.Entries, nil
 }
 
 // loadInto gives a core the entries that it needs from the log on disk.

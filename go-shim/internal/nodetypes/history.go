@@ -23,6 +23,9 @@ type History struct {
 	Last Position
 	// Recovered was Last at the latest restore or recovery. It is zero if the log shows none.
 	Recovered Position
+	// Origin has the members at Recovered, if they are known. No cluster ID from before a recovery is stored, so they
+	// identify the cluster to which that position belongs.
+	Origin []uint64
 }
 
 // EndsAtRecovery reports whether no command has followed a restore or a recovery.
@@ -31,8 +34,12 @@ func (h History) EndsAtRecovery() bool { return h.Recovered.Index > 0 && h.Last 
 // RecoveryNote returns a sentence that says with which others Last can be compared, or "" if there was no recovery.
 func (h History) RecoveryNote() string {
 	switch {
+	case h.EndsAtRecovery() && len(h.Origin) > 1:
+		return fmt.Sprintf("It was recovered at %v and has no later write, so compare it only with the servers %v, "+
+			"from whose cluster it came.", h.Recovered, h.Origin)
 	case h.EndsAtRecovery():
-		return fmt.Sprintf("It was restored or recovered at %v and has no later write, so compare it with the cluster that it came from.", h.Recovered)
+		return fmt.Sprintf("It was restored or recovered at %v and has no later write. That entry belongs to the cluster "+
+			"that it came from, which this server cannot name.", h.Recovered)
 	case h.Recovered.Index > 0:
 		return fmt.Sprintf("It was restored or recovered at %v and has later writes, so compare it only with its own cluster.", h.Recovered)
 	default:
