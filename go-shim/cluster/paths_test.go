@@ -132,11 +132,13 @@ func (s *site) checkReplacement(part string, replace func(path, other string) er
 	if isBusy {
 		for i := range 10 {
 			command := fmt.Sprintf("late write %d %0500d", i, 0)
-			if _, err := server.Propose(s.ctx(), []byte(command)); err == nil {
-				s.written = append(s.written, command)
-			} else if !errors.Is(err, raft.ErrStorage) {
-				s.Fatal(err)
+			_, err := server.Propose(s.ctx(), []byte(command))
+			if part != "snapshots" {
+				s.is(err, raft.ErrStorage, "vanished")
+				continue
 			}
+			s.must(err)
+			s.written = append(s.written, command)
 		}
 		s.expectTree(path, before, "a write")
 		_, _ = server.TakeSnapshot(s.ctx()) // it succeeds only while the snapshots have their own directory

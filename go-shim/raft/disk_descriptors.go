@@ -23,7 +23,7 @@ func (n *Node) makeWaiters() {
 func (r *replica) stalledSave() error {
 	switch cause := r.writer.descriptors.Shortage(); {
 	case cause != nil && r.disk.lost != nil:
-		return nil // a new segment waits for the log's files, whose loss is reported
+		return nil // it waits for the log's files, whose loss is reported
 	case errors.Is(cause, descriptors.ErrDisplaced): // the next check of the disk reports the loss
 		return fmt.Errorf("%w: %w", ErrDiskHangs, cause)
 	case cause != nil:

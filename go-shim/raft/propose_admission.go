@@ -74,6 +74,9 @@ func (r *replica) acceptPrefix(commands [][]byte) (accepted arrival, rejection e
 
 // admit returns why the log does not take an accepted command now, or nil.
 func (r *replica) admit() error {
+	if r.err == nil && !r.state.HasLeader {
+		return r.disk.lost // if the other servers have lost their logs too, there will be no leader
+	}
 	if r.err != nil || r.state.Role != core.Leader {
 		return r.err
 	}

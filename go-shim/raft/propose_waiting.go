@@ -70,6 +70,9 @@ func (r *replica) failStrandedCalls() {
 	if r.isDiskHung() {
 		r.failOrphanedProposals()
 	}
+	if r.disk.lost != nil && r.isDiskHung() { // the save waits for files that may never return
+		r.proposals.calls.Fail(r.disk.lost, func(c *pending.Call) bool { return c.Index > r.writer.savedTo })
+	}
 	if r.disk.lost != nil { // the log takes no more entries
 		forwarded.FailRange(r.state.LastIndex+1, math.MaxUint64, r.disk.lost)
 	}

@@ -164,3 +164,17 @@ fn any_other_failure_of_an_open_or_a_directory_sync_is_final() {
         assert_eq!(store.save(&mut batch), Err(error));
     }
 }
+
+#[test]
+fn a_directory_that_cannot_be_listed_keeps_the_previous_result_of_the_check() {
+    for is_lost in [false, true] {
+        let folder = Scarce::new(1_000..2_000, EMFILE);
+        let store = folder.store();
+        if is_lost {
+            folder.disk.remove("manifest").unwrap();
+        }
+        assert_eq!(store.check_files().is_err(), is_lost);
+        folder.opens.set(folder.failing.start);
+        assert_eq!(store.check_files().is_err(), is_lost);
+    }
+}

@@ -162,6 +162,61 @@ fn a_new_segment_waits_until_the_files_are_back() {
     assert_eq!(stored_entries(&path), 4);
 }
 
+/// Saves an entry that needs no new segment.
+fn append_short(store: &mut Store, index: u64) -> Result<(), Error> {
+    let mut batch = Batch::default();
+    batch.persist(1, &entries(1, index, vec![entry(1, vec![7])]));
+    store.save(&mut batch)
+}
+
+#[test]
+fn no_save_succeeds_while_the_directory_or_the_last_segment_is_lost() {
+    for name in ["log", "log/log-2"] {
+        for is_replaced in [false, true] {
+            let root = tempfile::tempdir().unwrap();
+            let [path, lost, aside] = ["log", name, "aside"].map(|name| root.path().join(name));
+            let mut store = filled(&path, 2);
+            append_short(&mut store, 3).unwrap();
+            let before = content(&path);
+            fs::rename(&lost, &aside).unwrap();
+            if is_replaced {
+                fs::create_dir_all(&path).unwrap();
+                for (file, bytes) in before.iter().filter(|(file, _)| !path.join(file).exists()) {
+                    fs::write(path.join(file), bytes).unwrap();
+                }
+            }
+            append_short(&mut store, 4).expect_err("an entry");
+            let mut vote = Batch::default();
+            vote.change(1, entries(2, 1, vec![]).hard_state, 0);
+            store.save(&mut vote).expect_err("a vote");
+            store.drop_group(1).expect_err("a deletion");
+
+            let _ = fs::remove_dir_all(&lost);
+            fs::rename(&aside, &lost).unwrap();
+            assert!(content(&path) == before, "a failed save has written");
+            append_short(&mut store, 4).expect("the files are back");
+            drop(store);
+            assert_eq!(stored_entries(&path), 4);
+        }
+    }
+}
+
+#[test]
+fn the_idle_mark_makes_saves_fail_while_an_older_file_is_lost() {
+    for name in ["manifest", "log-1"] {
+        let root = tempfile::tempdir().unwrap();
+        let [path, aside] = ["log", "aside"].map(|name| root.path().join(name));
+        let mut store = filled(&path, 2);
+        append_short(&mut store, 3).unwrap();
+        fs::rename(path.join(name), &aside).unwrap();
+        store.mark_if_idle();
+        let error = append_short(&mut store, 4).unwrap_err();
+        assert!(error.to_string().contains(name), "{error}");
+        fs::rename(&aside, path.join(name)).unwrap();
+        append_short(&mut store, 4).unwrap();
+    }
+}
+
 #[test]
 fn closing_replaces_a_deleted_manifest() {
     let root = tempfile::tempdir().unwrap();

@@ -19,6 +19,13 @@ fn append(store: &mut Store<impl Folder>, group: u64, index: u64, bytes: usize) 
     store.save(&mut batch)
 }
 
+/// Saves only a commit index, for which the store does not check its files.
+fn commit(store: &mut Store, index: u64) {
+    let (mut batch, hard_state) = (Batch::default(), entries(1, 1, vec![]).hard_state);
+    batch.change(1, hard_state, index);
+    store.save(&mut batch).unwrap();
+}
+
 /// Returns a store whose group 1 has one entry in each of `segments` files.
 fn filled(directory: &Path, segments: u64) -> Store {
     let mut store = Store::open(directory, SMALL).unwrap();
@@ -83,11 +90,12 @@ fn a_segment_that_is_emptied_between_saves_stays_reported_at_its_full_length() {
     let mut store = Store::open(root.path(), options).unwrap();
     append(&mut store, 1, 1, 100).unwrap();
     set_length(&path, 0);
-    append(&mut store, 1, 2, 100).unwrap();
-    let error = store.check_files().unwrap_err();
-    append(&mut store, 1, 3, 5000).unwrap();
-    assert_eq!(fs::metadata(&path).unwrap().len(), options.segment_bytes);
-    assert_eq!(store.check_files(), Err(error));
+    let error = append(&mut store, 1, 2, 100).unwrap_err();
+    while fs::metadata(&path).unwrap().len() < options.segment_bytes {
+        commit(&mut store, 1);
+    }
+    assert_eq!(store.check_files(), Err(error.clone()));
+    assert_eq!(append(&mut store, 1, 2, 100), Err(error));
 }
 
 /// A segment has two pages here, so that a short record does not restore the file's length.
@@ -221,7 +229,7 @@ fn a_truncation_is_reported_although_the_next_save_restores_the_length() {
     let mut store = filled(root.path(), 1);
     let path = root.path().join("log-1");
     set_length(&path, 0);
-    append(&mut store, 1, 2, 10).unwrap();
+    commit(&mut store, 1);
     assert_eq!(fs::metadata(&path).unwrap().len(), 4096);
     assert!(store.check_files().is_err() && store.is_truncated());
 }
