@@ -198,6 +198,6 @@ pub use error::Error;
 pub use files::{File, Folder};
 pub use format::Format;
 #[doc(hidden)] // for the C library
-pub use owner::Owner;
+pub use owner::{Listing, Owner};
 pub use report::{GroupReport, Report, check};
 pub use store::{Location, Locator, Options, Store, StoredEntries};

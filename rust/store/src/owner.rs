@@ -1,36 +1,123 @@
-//! The process to which a store belongs.
+//! The process to which a store belongs, and the descriptors that a forked child inherits from it.
 
-use std::{io, process};
+use std::os::fd::{AsRawFd, RawFd};
+use std::os::unix::fs::MetadataExt;
+use std::sync::atomic::Ordering::SeqCst;
+use std::sync::atomic::{AtomicI32, AtomicU64};
+use std::sync::{Arc, OnceLock};
+use std::{fs, io, iter, process};
+
+use forkguard::atfork::Guard;
 
 use crate::Error;
 
 /// The process that has opened a store. A `fork` copies the store's memory and shares its lock. If both processes
 /// could write, each would overwrite the other's records, so the child may not use its copy.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Owner(u32);
+///
+/// No method takes a lock, because a child has only the thread that forked, and another may have held it.
+#[derive(Clone, Debug)]
+pub struct Owner {
+    /// It reveals a child that was created without the C library's `fork`.
+    process_id: u32,
+    /// It reveals a child with the same process ID, in another PID namespace.
+    forks: Guard,
+    descriptors: Arc<Slots>,
+}
+
+/// A list that only grows. Its slots are reused.
+#[derive(Debug, Default)]
+struct Slots {
+    slots: [Arc<Slot>; 32],
+    next: OnceLock<Box<Slots>>,
+}
+
+#[derive(Debug)]
+struct Slot {
+    /// A descriptor, `FREE` or `RESERVED`.
+    number: AtomicI32,
+    device: AtomicU64,
+    inode: AtomicU64,
+}
+
+const FREE: RawFd = -1;
+const RESERVED: RawFd = -2;
+
+impl Default for Slot {
+    fn default() -> Slot {
+        Slot {
+            number: FREE.into(),
+            device: 0.into(),
+            inode: 0.into(),
+        }
+    }
+}
+
+/// A descriptor's entry in its owner's list. Drop it before the file is closed.
+#[derive(Debug)]
+pub struct Listing(Arc<Slot>);
+
+impl Drop for Listing {
+    fn drop(&mut self) {
+        self.0.number.store(FREE, SeqCst);
+    }
+}
 
 impl Owner {
     /// The calling process.
-    #[must_use]
-    pub fn current() -> Owner {
-        Owner(process::id())
+    pub(crate) fn current() -> Owner {
+        Owner {
+            process_id: process::id(),
+            forks: Guard::default(),
+            descriptors: Arc::default(),
+        }
+    }
+
+    pub(crate) fn is_current(&self) -> bool {
+        !self.forks.clone().detected_fork() && self.process_id == process::id()
     }
 
     /// Checks that the calling process is the owner.
     ///
     /// # Errors
     /// [`Error::Io`], in a forked child.
-    pub fn check(self) -> Result<(), Error> {
+    pub fn check(&self) -> Result<(), Error> {
         self.check_io()
             .map_err(|error| Error::io("access", "the store".into())(error))
     }
 
-    pub(crate) fn check_io(self) -> io::Result<()> {
-        if self == Owner::current() {
+    pub(crate) fn check_io(&self) -> io::Result<()> {
+        if self.is_current() {
             return Ok(());
         }
         Err(io::Error::other(
             "it belongs to the process that has opened it: open it after the fork",
         ))
+    }
+
+    /// Lists a file that stays open, unless it cannot be examined.
+    pub(crate) fn list(&self, file: &fs::File) -> Option<Listing> {
+        let metadata = file.metadata().ok()?;
+        let mut block = &*self.descriptors;
+        loop {
+            for slot in &block.slots {
+                if slot.number.compare_exchange(FREE, RESERVED, SeqCst, SeqCst).is_ok() {
+                    slot.device.store(metadata.dev(), SeqCst);
+                    slot.inode.store(metadata.ino(), SeqCst);
+                    slot.number.store(file.as_raw_fd(), SeqCst);
+                    return Some(Listing(slot.clone()));
+                }
+            }
+            block = block.next.get_or_init(Box::default);
+        }
+    }
+
+    /// Empties the list, and returns each descriptor with the device and the inode of its file. A child can close
+    /// them if it never drops the store, which another thread may have left in any state.
+    pub fn take_descriptors(&self) -> impl Iterator<Item = (RawFd, (u64, u64))> {
+        let blocks = iter::successors(Some(&*self.descriptors), |block| block.next.get().map(Box::as_ref));
+        blocks.flat_map(|block| &block.slots).filter_map(|slot| {
+            let number = slot.number.swap(RESERVED, SeqCst);
+            (number >= 0).then(|| (number, (slot.device.load(SeqCst), slot.inode.load(SeqCst))))
+        })
     }
 }

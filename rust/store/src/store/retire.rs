@@ -17,7 +17,7 @@ impl<F: Folder> Store<F> {
     /// the unreadable data itself is needed, its group must first take a snapshot that replaces it. A failed
     /// write ends the store, as in [`save`](Store::save).
     pub fn retire_corrupt_files(&mut self) -> Result<(), Error> {
-        self.locator.catalog().owner.check()?;
+        self.locator.owner.check()?;
         self.is_corruption_watched = true;
         let corrupt = self.segments.iter().rfind(|segment| segment.is_corrupt());
         if let Some(segment) = corrupt.filter(|_| !self.is_read_only) {

@@ -4,9 +4,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::error::Error;
 use crate::files::{ConcurrentFile, File};
+use crate::owner::Listing;
 
 /// It is `Sync` even if the file is only `Send`.
 pub(super) struct SharedFile<F> {
+    _listing: Option<Listing>,
     access: Access<F>,
     /// The newest segment in this file that could not be read, and why.
     failed_read: Mutex<Option<(u64, Error)>>,
@@ -22,9 +24,10 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl<F: File> SharedFile<F> {
-    pub(super) fn new(file: F) -> SharedFile<F> {
+    pub(super) fn new(listing: Option<Listing>, file: F) -> SharedFile<F> {
         let exclusive = |file| Access::Exclusive(Mutex::new(file));
         SharedFile {
+            _listing: listing,
             access: file.into_concurrent().map_or_else(exclusive, Access::Concurrent),
             failed_read: Mutex::default(),
         }

@@ -1,0 +1,26 @@
+/* A child has its parent's process ID, as in a new PID namespace. It still cannot use the store. */
+#include "child.h"
+
+/* Replaces the C library's function, because a namespace needs root. */
+#if defined(__cplusplus) && defined(__GLIBC__)
+pid_t getpid(void) noexcept { return 1; }
+#else
+pid_t getpid(void) { return 1; }
+#endif
+
+static void child_cannot_use_the_store(void) {
+    start_child();
+    OK(append());
+    OK(append());
+    OK(in_child(expect_every_call_to_fail));
+    CHECK_STATUS(PONTOON_ERR_STORAGE, in_child(close_store));
+    end_child();
+    CHECK(entries_after_crash() == 3 && is_locked());
+    OK(close_store());
+}
+
+int main(void) {
+    with_new_store(child_cannot_use_the_store);
+    puts("fork_with_same_id: ok");
+    return 0;
+}
