@@ -24,9 +24,9 @@ impl fmt::Display for DiscardedEnd {
         write!(
             f,
             "{file} is unreadable from byte {offset} (record {record}), and a start discards this end of the log. \
-             That is harmless if a crash or a failed write interrupted the record. If the disk has corrupted it \
-             instead, this server may have lost acknowledged writes: start the other servers first, wait for a \
-             leader, and replace this disk"
+             That is harmless if a crash or a failed write interrupted the record. If you have other signs that \
+             the disk is faulty, this server may have lost acknowledged writes: keep its directory, and replace the \
+             server only if the others have a leader while it is stopped"
         )
     }
 }

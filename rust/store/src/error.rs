@@ -110,14 +110,17 @@ impl fmt::Display for Error {
         match self {
             Error::Locked { folder } => write!(
                 f,
-                "{folder} is in use: stop the process that has it open, or give each server its own directory"
+                "{folder} is in use by this or another process, so its server may be running and healthy: check the \
+                 path, and which process has it open. Do not remove its lock file, and do not start the same server \
+                 from a copy or an empty directory"
             ),
             Error::Damaged { file, offset, what } => write!(
                 f,
                 "{file} is corrupt at byte {offset}: {what}. Nothing was changed. Keep this directory: it may hold the \
                  last copy of some data. Put back the files as this server last wrote them. If the other servers have \
                  a leader, you can instead move the files aside and replace this server, as after a lost disk. Do not \
-                 remove single files: the server would forget its votes and acknowledged entries"
+                 remove single files or put back older copies: the server would forget its votes and acknowledged \
+                 entries"
             ),
             Error::Version { found, known } => write!(
                 f,
@@ -128,7 +131,8 @@ impl fmt::Display for Error {
             Error::TooLarge { bytes, max_bytes } => {
                 write!(
                     f,
-                    "the changes are {bytes} bytes long, the limit is {max_bytes}: save fewer in one batch"
+                    "the changes are {bytes} bytes long, the limit is {max_bytes}: save fewer groups in one batch, but \
+                     do not split the change of one group"
                 )
             }
         }
