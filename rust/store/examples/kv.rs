@@ -1,5 +1,6 @@
 //! A replicated key-value store: one process for each server, TCP between them, and a durable log.
 //! It takes snapshots, serves linearizable reads, and survives being killed at any moment.
+//! A server that has lost its disk can be replaced, and a cluster that has lost its majority can be recovered.
 //! `docs/rust.md` shows how to run it, and `README.md` explains each part.
 
 use std::collections::BTreeMap;
@@ -13,13 +14,14 @@ use std::time::{Duration, Instant};
 
 use bincode::config::standard;
 use bincode::serde::{decode_from_slice, decode_from_std_read, encode_to_vec};
-use pontoon_core::{Apply, Config, Envelope, Index, NodeId, Outgoing, Payload, Raft, Term};
+use pontoon_core::{Apply, Change, Config, Envelope, Index, NodeId, Outgoing, Payload, Raft, Refused, Standing, Term};
 use pontoon_store::{Batch, Options, Store};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
-const USAGE: &str = "usage: kv ADDRESS,ADDRESS,... (serve ID DIRECTORY | set KEY VALUE | get KEY)";
+const USAGE: &str =
+    "usage: kv ADDRESS,ADDRESS,... (serve ID DIRECTORY | set KEY VALUE | get KEY | add ID | recover ID DIRECTORY)";
 const GROUP: u64 = 1;
 /// Small, so that snapshots are easy to observe.
 const SNAPSHOT_ENTRIES: Index = 100;
@@ -35,6 +37,7 @@ enum Request {
     Raft(Envelope),
     Set(String, String),
     Get(String),
+    Add(NodeId),
 }
 
 /// Sends a client its result. Dropping it closes the connection, and the client tries another server.
@@ -51,7 +54,8 @@ struct Read {
 struct Server {
     raft: Raft,
     store: Store,
-    peers: BTreeMap<NodeId, SyncSender<Envelope>>,
+    /// A queue for each address.
+    peers: Vec<SyncSender<Envelope>>,
     started: Instant,
     /// The state machine, and the index of the last entry that it includes.
     map: BTreeMap<String, String>,
@@ -61,17 +65,25 @@ struct Server {
     last_read_id: u64,
 }
 
+/// Returns the position of a server's address. A new server takes over a lost one's address: with three addresses,
+/// the IDs 1, 4 and 7 have the first.
+fn position(id: NodeId, addresses: usize) -> usize {
+    (id.wrapping_sub(1) % addresses as NodeId) as usize
+}
+
 impl Server {
     fn open(id: NodeId, directory: &str, addresses: &[SocketAddr]) -> Result<Server> {
         let seed = RandomState::new().hash_one(id);
         let config = Config::service(id, (1..=addresses.len() as NodeId).collect(), seed);
         let store = Store::open(directory, Options::default())?;
+        if let Some(end) = store.discarded_end() {
+            eprintln!("{end}");
+        }
         let raft = Raft::restore(config, store.load(GROUP)?, 0)?;
-        let others = (1..).zip(addresses).filter(|(peer, _)| *peer != id);
         Ok(Server {
             raft,
             store,
-            peers: others.map(|(peer, address)| (peer, spawn_sender(*address))).collect(),
+            peers: addresses.iter().copied().map(spawn_sender).collect(),
             started: Instant::now(),
             map: BTreeMap::new(), // `next_apply` rebuilds it, beginning with the stored snapshot
             applied: 0,
@@ -137,8 +149,43 @@ impl Server {
                     },
                 );
             }
+            Request::Add(id) => {
+                if let Some(result) = self.add(id) {
+                    let _ = reply.send(result);
+                }
+            }
         }
         Ok(())
+    }
+
+    /// Takes the next step toward making a server a voter, in place of any other member at its address. It returns
+    /// `None` if the client must ask again.
+    fn add(&mut self, id: NodeId) -> Option<String> {
+        let members = self.raft.members();
+        if members.is_voter(id) {
+            return (!members.is_joint()).then(|| "OK".into());
+        }
+        let mut steps = vec![(id, Standing::Learner)];
+        if members.learners.contains(&id) {
+            let count = self.peers.len();
+            let is_replaced = |other: &&NodeId| **other != id && position(**other, count) == position(id, count);
+            let replaced = members.voters.iter().chain(&members.learners).filter(is_replaced);
+            steps = replaced.map(|other| (*other, Standing::Removed)).collect();
+            steps.push((id, Standing::Voter));
+        }
+        // The last argument keeps the old member until the new one has caught up.
+        match self.raft.propose_change(self.now_ms(), Change::new(steps), true) {
+            Err(Refused::Invalid(why)) => Some(format!("error: {why}")),
+            _ => None,
+        }
+    }
+
+    /// Makes this server the only member of a new cluster. That loses the writes that it lacks.
+    fn recover(mut self) -> Result<()> {
+        let cluster_id = RandomState::new().hash_one(0);
+        self.raft.recover(self.now_ms(), cluster_id)?;
+        self.store_and_send()?;
+        Ok(self.store.close()?)
     }
 
     fn store_and_send(&mut self) -> Result<()> {
@@ -158,9 +205,7 @@ impl Server {
     /// Never blocks. A message is dropped if its queue is full, and Raft retries.
     fn send(&self, messages: Vec<Outgoing>) {
         for Outgoing { envelope, .. } in messages {
-            if let Some(queue) = self.peers.get(&envelope.to) {
-                let _ = queue.try_send(envelope);
-            }
+            let _ = self.peers[position(envelope.to, self.peers.len())].try_send(envelope);
         }
     }
 
@@ -270,10 +315,8 @@ fn serve_connection(stream: &TcpStream, inbox: &SyncSender<(Request, Reply)>) ->
     }
 }
 
-fn serve(id: usize, directory: &str, addresses: &[SocketAddr]) -> Result<()> {
-    let address = addresses
-        .get(id.wrapping_sub(1))
-        .ok_or("ID must be a position in the addresses, from 1")?;
+fn serve(id: NodeId, directory: &str, addresses: &[SocketAddr]) -> Result<()> {
+    let address = addresses[position(id, addresses.len())];
     let listener = TcpListener::bind(address).map_err(|error| format!("cannot listen on {address}: {error}"))?;
     let (sender, inbox) = mpsc::sync_channel(1024);
     thread::spawn(move || {
@@ -285,7 +328,7 @@ fn serve(id: usize, directory: &str, addresses: &[SocketAddr]) -> Result<()> {
             }
         }
     });
-    Server::open(id as NodeId, directory, addresses)?.run(&inbox)
+    Server::open(id, directory, addresses)?.run(&inbox)
 }
 
 /// The client: tries the servers in turn until one replies. A retried `Set` may be applied twice.
@@ -299,7 +342,7 @@ fn call(addresses: &[SocketAddr], request: &Request) -> Result<String> {
         }
         thread::sleep(RETRY_DELAY);
     }
-    Err("no server replied: check that a majority is running. A write may still take effect".into())
+    Err("no server replied: check that a majority is running, and any server that you add. A write may still take effect".into())
 }
 
 /// Runs a command line, and returns what it prints.
@@ -310,10 +353,13 @@ pub fn run(arguments: &[&str]) -> Result<String> {
             .map_err(|_| format!("{text} is not IP:PORT; {USAGE}").into())
     };
     let addresses: Vec<SocketAddr> = addresses.split(',').map(parse).collect::<Result<_>>()?;
+    let parse_id = |text: &str| text.parse().ok().filter(|id| *id > 0).ok_or("an ID is a number from 1");
     match *command {
-        ["serve", id, directory] => {
-            serve(id.parse().map_err(|_| USAGE)?, directory, &addresses).map(|()| String::new())
-        }
+        ["serve", id, directory] => serve(parse_id(id)?, directory, &addresses).map(|()| String::new()),
+        ["recover", id, directory] => Server::open(parse_id(id)?, directory, &addresses)?
+            .recover()
+            .map(|()| "OK".into()),
+        ["add", id] => call(&addresses, &Request::Add(parse_id(id)?)),
         ["set", key, value] => call(&addresses, &Request::Set(key.into(), value.into())),
         ["get", key] => call(&addresses, &Request::Get(key.into())),
         _ => Err(USAGE.into()),

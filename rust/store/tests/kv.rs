@@ -6,6 +6,7 @@ mod kv;
 
 use std::hash::{BuildHasher, RandomState};
 use std::net::{TcpListener, UdpSocket};
+use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, mpsc};
@@ -40,6 +41,8 @@ fn child_serves() {
 struct Cluster {
     /// Each server's address, and a UDP socket that reserves the port against other runs of these tests.
     addresses: Vec<(String, UdpSocket)>,
+    /// The ID of the server at each address.
+    ids: [usize; 3],
     processes: [Option<Child>; 3],
     directory: TempDir,
 }
@@ -57,6 +60,7 @@ impl Cluster {
         assert_eq!(addresses.len(), 3, "too few free ports");
         Cluster {
             addresses,
+            ids: [1, 2, 3],
             processes: [None, None, None],
             directory: TempDir::new_in(env!("CARGO_TARGET_TMPDIR")).unwrap(),
         }
@@ -72,7 +76,7 @@ impl Cluster {
             .args(["--nocapture", "--exact", "child_serves"])
             .env(
                 "PONTOON_KV_CHILD",
-                format!("{}\nserve\n{id}\ndata{id}", self.all(), id = at + 1),
+                format!("{}\nserve\n{id}\ndata{id}", self.all(), id = self.ids[at]),
             )
             .current_dir(&self.directory)
             .stdin(Stdio::piped())
@@ -93,11 +97,22 @@ impl Cluster {
         }
     }
 
+    fn path(&self, at: usize) -> PathBuf {
+        self.directory.path().join(format!("data{}", self.ids[at]))
+    }
+
+    /// Deletes the directory of a server that is down, and adds a new server at its address.
+    fn replace(&mut self, at: usize) {
+        std::fs::remove_dir_all(self.path(at)).unwrap();
+        self.ids[at] += 3;
+        self.start(at);
+        assert_eq!(call(&[&self.all(), "add", &self.ids[at].to_string()]), "OK");
+    }
+
     /// The stored state of a server that is down.
     fn stored(&self, at: usize) -> pontoon_core::Restored {
         let _guard = SOCKETS.lock().unwrap(); // a child would also share the store's lock
-        let directory = self.directory.path().join(format!("data{}", at + 1));
-        pontoon_store::Store::open_read_only(directory)
+        pontoon_store::Store::open_read_only(self.path(at))
             .unwrap()
             .load(1)
             .unwrap()
@@ -217,6 +232,47 @@ fn a_lagging_server_and_one_with_an_empty_directory_do_not_serve() {
     assert!(kv::run(&[&all, "get", "key"]).is_err());
     cluster.start(2);
     assert_eq!(call(&[&cluster.addresses[1].0, "get", "key"]), "new");
+}
+
+#[test]
+fn the_cluster_survives_replaced_disks_and_a_recovery() {
+    let mut cluster = Cluster::new();
+    (0..3).for_each(|at| cluster.start(at));
+    let (all, mut keys) = (cluster.all(), Vec::new());
+    // Each round writes, and reads every key from the server at one address.
+    let mut write_and_check = |cluster: &Cluster, at: usize| {
+        for key in (keys.len()..keys.len() + 60).map(|key| key.to_string()) {
+            assert_eq!(call(&[&all, "set", &key, &key]), "OK");
+            keys.push(key);
+        }
+        for key in &keys {
+            assert_eq!(&call(&[&cluster.addresses[at].0, "get", key]), key);
+        }
+    };
+    write_and_check(&cluster, 2);
+    for at in 0..2 {
+        cluster.kill(&[at]);
+        cluster.replace(at);
+        write_and_check(&cluster, at);
+    }
+    assert_eq!(call(&[&all, "add", "4"]), "OK", "the command can be repeated");
+    assert!(call(&[&all, "add", "1"]).starts_with("error: "));
+    cluster.kill(&[0, 1, 2]);
+    (0..2).for_each(|at| cluster.start(at)); // only the new servers
+    write_and_check(&cluster, 0);
+
+    cluster.kill(&[0, 1]);
+    let guard = SOCKETS.lock().unwrap(); // a child would share the store's lock
+    assert_eq!(
+        kv::run(&[&all, "recover", "4", cluster.path(0).to_str().unwrap()]).unwrap(),
+        "OK"
+    );
+    drop(guard);
+    cluster.start(0);
+    (1..3).for_each(|at| cluster.replace(at));
+    write_and_check(&cluster, 2);
+    cluster.kill(&[0]);
+    write_and_check(&cluster, 1);
 }
 
 /// Interprets the guide's console session, and compares each output.
