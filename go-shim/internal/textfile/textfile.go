@@ -10,9 +10,8 @@ import (
 	"io"
 	"os"
 	"strings"
-	"unicode"
 
-	encoding "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
@@ -33,27 +32,30 @@ func Read(path string) (text string, raw []byte, err error) {
 	} else if len(raw) > bytesMax {
 		return "", nil, fmt.Errorf("%s exceeds the limit of %d MiB", path, bytesMax>>20)
 	}
-	decoded, _, err := transform.Bytes(encoding.BOMOverride(transform.Nop), raw)
+	// A crash can leave zeros at the end of a file, and Windows' copy command appends Ctrl-Z.
+	const padding = "\x00\x1a"
+	encoded := raw
+	if len(raw)%2 == 1 && strings.IndexByte(padding, raw[len(raw)-1]) >= 0 {
+		encoded = raw[:len(raw)-1]
+	}
+	decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), encoded)
 	if err != nil {
 		return "", nil, fmt.Errorf("%s: %w", path, err)
 	}
-	// A crash can leave zeros at the end of a file, and Windows' copy command appends Ctrl-Z.
-	text = strings.TrimRight(string(decoded), "\x00\x1a")
+	text = strings.TrimRight(string(decoded), padding)
 	// Concatenated files have a byte order mark each, and some editors add a second one.
 	text = strings.ReplaceAll(text, "\ufeff", "")
-	isUTF16 := !bytes.HasSuffix(raw, decoded) // any other file is passed through
-	if strings.ContainsFunc(text, func(r rune) bool { return r == 0 || isUTF16 && !isCharacter(r) }) {
+	isUTF16 := !bytes.HasSuffix(encoded, decoded) // any other file is passed through
+	if strings.Contains(text, "\x00") || isUTF16 && strings.ContainsAny(text, notUTF16) {
 		return "", raw, fmt.Errorf("%s is not text in one encoding: it is binary, UTF-16 without a byte order mark, "+
 			"or UTF-16 with other bytes added: save it, or each of its parts, as UTF-8 text", path)
 	}
 	return text, raw, nil
 }
 
-// isCharacter is false for what the decoder makes of bytes that are not UTF-16: the replacement character, or a
-// code point that is not assigned.
-func isCharacter(r rune) bool {
-	return r != unicode.ReplacementChar && (unicode.IsGraphic(r) || unicode.In(r, unicode.Cc, unicode.Cf, unicode.Z))
-}
+// notUTF16 has what the decoder makes of other bytes: the replacement character, a byte order mark in the wrong order, and
+// a Windows line ending in ASCII.
+const notUTF16 = "\ufffd\ufffe\u0a0d"
 
 // ReadPEM returns a PEM file in the form that package pem decodes: with line feeds, and without
 // indentation. It is an error if the file has no block, or an encrypted one.

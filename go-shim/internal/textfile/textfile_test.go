@@ -35,8 +35,10 @@ func TestEncodingsGiveTheSameText(t *testing.T) {
 		"\xff\x01\x80 raw":   "\xff\x01\x80 raw",
 		"":                   "",
 		"# Caf\ufffd":        "# Caf\ufffd",
-		wide(binary.LittleEndian, "\ufeff鍵🔑"): "鍵🔑",
-		wide(binary.BigEndian, "\ufeff鍵🔑"):    "鍵🔑",
+		wide(binary.LittleEndian, "\ufeff鍵🔑"):               "鍵🔑",
+		wide(binary.BigEndian, "\ufeff鍵🔑"):                  "鍵🔑",
+		wide(binary.LittleEndian, "\ufeffpw") + "\x1a":      "pw",
+		wide(binary.LittleEndian, "\ufeff\uf8ff\U0001fae9"): "\uf8ff\U0001fae9",
 	} {
 		if got, raw, err := Read(write(t, content)); got != want || string(raw) != content || err != nil {
 			t.Errorf("%q: %q, %v", content, got, err)
@@ -55,7 +57,7 @@ func TestUTF16WithoutAMarkIsRejected(t *testing.T) {
 
 func TestUTF16WithOtherBytesIsRejected(t *testing.T) {
 	little, big := wide(binary.LittleEndian, "\ufeffpw"), wide(binary.BigEndian, "\ufeffpw")
-	for _, content := range []string{little + "\n", big + "\n", little + "\r\n", little + "\x1a", little[:5], little + "\x3d\xd8", little + big} {
+	for _, content := range []string{little + "\n", big + "\n", little + "\r\n", little[:5], little + "\x3d\xd8", little + big} {
 		path := write(t, content)
 		if text, _, err := Read(path); err == nil || !strings.Contains(err.Error(), path) {
 			t.Errorf("%q: %q, %v", content, text, err)
