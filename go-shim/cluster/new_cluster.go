@@ -123,7 +123,7 @@ func (st status) sharesHistory(other status) bool {
 
 const (
 	// compareByHand is the advice for a peer whose last entry is not known.
-	compareByHand = "compare its directory with pontoon-kv check, and recover from it instead if that is later"
+	compareByHand = "compare its directory with pontoon-kv check, and recover from it instead if that is later and each lists the other"
 	// keepBoth precedes the advice for a peer that may be of another cluster.
 	keepBoth = "Each may have writes that the other lacks, and their entries cannot be compared, so check the data of both before you choose. "
 )

@@ -47,7 +47,7 @@ func TestRecoveredDirectoryKeepsItsPositionUntilAClientWrites(t *testing.T) {
 	run(t, "abc", func(s *site) {
 		s.loseMajority()
 		stale, note := s.check("c")
-		if note != "" {
+		if strings.Contains(note, "recovered") {
 			s.Errorf("check says of an ordinary directory:%s", note)
 		}
 		for _, at := range []string{"", address("c"), ""} {
@@ -174,5 +174,26 @@ func TestWaitingServerComparesNoEntryOfAnotherCluster(t *testing.T) {
 		s.start("abc")
 		time.Sleep(10 * time.Second)
 		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "Each may have writes that the other lacks")
+	})
+}
+
+func TestCheckDoesNotListTheOldServersAfterASnapshotHasHiddenARecovery(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.loseMajority()
+		old, err := datadir.Dir(s.dir("b")).Inspect()
+		s.must(err)
+		if _, note := s.check("c"); !strings.Contains(note, fmt.Sprint(old.ID)) {
+			s.Errorf("check does not list server %d:%s", old.ID, note)
+		}
+		s.must(cluster.Recover(s.dir("c"), address("c")))
+		s.peers, s.written = "ac", s.written[:len(s.written)-1] // the new cluster starts without b
+		s.start("ac")
+		s.settle("ac")
+		_, err = s.servers["c"].TakeSnapshot(s.ctx())
+		s.must(err)
+		s.crash("ac")
+		if _, note := s.check("c"); strings.Contains(note, fmt.Sprint(old.ID)) || !strings.Contains(note, "Members") {
+			s.Errorf("check lists server %d, or no members:%s", old.ID, note)
+		}
 	})
 }

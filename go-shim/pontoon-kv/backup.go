@@ -29,8 +29,8 @@ func rescueCommand(args []string) error {
 	if err := saveState("rescue", args); err != nil {
 		return err
 	}
-	fmt.Fprintln(os.Stderr, "It has only what this server has applied. Rescue the other servers too, and keep the highest term, "+
-		"or the highest entry if the terms are equal.")
+	fmt.Fprintln(os.Stderr, "It has only what this server has applied. Rescue the other servers too, and keep the highest entry "+
+		"among those with the same cluster ID.")
 	return nil
 }
 

@@ -44,9 +44,6 @@ func InspectHistory(storage Storage, info nodetypes.StorageInfo) (nodetypes.Hist
 	if err != nil {
 		return nodetypes.History{}, err
 	}
-	if stored.latestRecovery().end == 0 {
-		return historyAfter(info.LastIndex, info.LastTerm).History, nil
-	}
 	// Only the core can tell a command from a no-op that is stored with the identity, so it delivers the log.
 	stored.CommitIndex = info.LastIndex
 	machine, err := described.inspectionCore(info.ID, &stored)
@@ -55,6 +52,9 @@ func InspectHistory(storage Storage, info nodetypes.StorageInfo) (nodetypes.Hist
 	}
 	defer machine.Free()
 	h := historyAfter(stored.Snapshot.Index, stored.Snapshot.Term)
+	if err := h.noteServers(machine); err != nil {
+		return nodetypes.History{}, err
+	}
 	for delivered := stored.Snapshot.Index; delivered < info.LastIndex; {
 		entries, err := described.nextEntries(machine)
 		if err != nil {
@@ -70,23 +70,26 @@ func InspectHistory(storage Storage, info nodetypes.StorageInfo) (nodetypes.Hist
 	return h.History, nil
 }
 
-// replay is follow for one entry of a core that no node runs. It also notes the members before a recovery.
+// replay is follow for one entry of a core that no node runs.
 func (h *history) replay(machine *core.Node, entry []core.Entry) error {
-	before := h.Recovered
+	hadEndedAtRecovery := h.EndsAtRecovery()
 	h.follow(entry)
-	if h.Recovered != before {
-		members, err := machine.Members()
-		if err != nil {
+	if entry[0].Change {
+		if _, err := machine.ApplyChange(0, true); err != nil {
 			return err
 		}
-		h.Origin = slices.Concat(members.Voters, members.Outgoing, members.Learners)
-		slices.Sort(h.Origin)
-		h.Origin = slices.Compact(h.Origin)
 	}
-	if !entry[0].Change {
+	if h.EndsAtRecovery() || !entry[0].Change && !hadEndedAtRecovery {
 		return nil
 	}
-	_, err := machine.ApplyChange(0, true)
+	return h.noteServers(machine)
+}
+
+func (h *history) noteServers(machine *core.Node) error {
+	members, err := machine.Members()
+	h.Servers = slices.Concat(members.Voters, members.Outgoing, members.Learners)
+	slices.Sort(h.Servers)
+	h.Servers = slices.Compact(h.Servers)
 	return err
 }
 

@@ -23,9 +23,9 @@ type History struct {
 	Last Position
 	// Recovered was Last at the latest restore or recovery. It is zero if the log shows none.
 	Recovered Position
-	// Origin has the members at Recovered, if they are known. No cluster ID from before a recovery is stored, so they
-	// identify the cluster to which that position belongs.
-	Origin []uint64
+	// Servers has the members at Last, if they are known. No cluster ID from before a recovery is stored, and a snapshot
+	// hides the recovery. So two positions belong to one cluster only if each log lists the other's server.
+	Servers []uint64
 }
 
 // EndsAtRecovery reports whether no command has followed a restore or a recovery.
@@ -34,9 +34,9 @@ func (h History) EndsAtRecovery() bool { return h.Recovered.Index > 0 && h.Last 
 // RecoveryNote returns a sentence that says with which others Last can be compared, or "" if there was no recovery.
 func (h History) RecoveryNote() string {
 	switch {
-	case h.EndsAtRecovery() && len(h.Origin) > 1:
-		return fmt.Sprintf("It was recovered at %v and has no later write, so compare it only with the servers %v, "+
-			"from whose cluster it came.", h.Recovered, h.Origin)
+	case h.EndsAtRecovery() && len(h.Servers) > 1:
+		return fmt.Sprintf("It was recovered at %v and has no later write. Compare it only with a directory that it lists, "+
+			"and that lists this server too.", h.Recovered)
 	case h.EndsAtRecovery():
 		return fmt.Sprintf("It was restored or recovered at %v and has no later write. That entry belongs to the cluster "+
 			"that it came from, which this server cannot name.", h.Recovered)
