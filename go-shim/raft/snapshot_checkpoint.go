@@ -223,8 +223,10 @@ func (r *replica) takeSyncTask() uint64 {
 	if mayWait && slices.ContainsFunc(peers, func(p core.Peer) bool { return p.Active && p.Match < index }) {
 		return 0
 	}
-	if r.compact(index, checkpoint) == nil {
+	if err := r.compact(index, checkpoint); err == nil {
 		s.noteTaken(index)
+	} else if !errors.Is(err, ErrOutOfRange) { // the leader's snapshot is newer
+		r.finishSnapshot(index, nil, err, 0)
 	}
 	return 0
 }

@@ -2,9 +2,12 @@ package rsm
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 
 	"pontoon.dev/go-shim/raft"
 )
@@ -72,8 +75,11 @@ func (r *RSM) compact(index uint64) {
 	if r.log.State().StateBytes < uint64(limit/2) {
 		return
 	}
-	// An error says that the node has ended.
-	_ = r.log.Snapshot(index, r.snapshot())
+	// ErrOutOfRange means that the leader's snapshot is newer.
+	if err := r.log.Snapshot(index, r.snapshot()); err != nil && !errors.Is(err, raft.ErrOutOfRange) && !errors.Is(err, raft.ErrClosed) {
+		cmp.Or(r.config.Raft.Logger, slog.Default()).Error("rsm: taking a snapshot failed, so the log keeps growing",
+			"id", r.log.State().ID, "index", index, "error", err)
+	}
 	r.grown = 0
 }
 
