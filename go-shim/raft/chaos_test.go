@@ -237,7 +237,7 @@ func TestValidate(t *testing.T) {
 		{"lab", raft.Config{ID: 3, Voters: voters, Profile: raft.ProfileLab}, ""},
 		{"own timing", raft.Config{ID: 1, Voters: voters, ElectionTimeoutMin: time.Second, ElectionTimeoutMax: 3 * time.Second, HeartbeatInterval: 200 * time.Millisecond, CoalesceDelay: 5 * time.Millisecond, MaxInflight: 4, MaxAppendBytes: 1000, SnapshotChunkBytes: 1000, Seed: 5}, ""},
 		{"no voters", raft.Config{ID: 1}, ""},
-		{"no voters in the lab", raft.Config{ID: 1, Profile: raft.ProfileLab}, "Voters is empty"},
+		{"no voters in the lab", raft.Config{ID: 1, Profile: raft.ProfileLab}, "voters is empty"},
 		{"stranger", raft.Config{ID: 4, Voters: voters}, "does not name this server"},
 		{"twice", raft.Config{ID: 1, Voters: []uint64{1, 2, 2}}, "twice"},
 		{"half a range", raft.Config{ID: 1, Voters: voters, ElectionTimeoutMin: time.Second}, "give both"},

@@ -59,8 +59,8 @@ func TestStorageThatDropsTheFlagsOfEntriesIsRejected(t *testing.T) {
 		if err == nil {
 			node.Close()
 		}
-		if !errors.Is(err, raft.ErrCorrupt) || !strings.Contains(err.Error(), "LogEntry.Noop") {
-			c.Errorf("got %v, want an ErrCorrupt that names the flags", err)
+		if !errors.Is(err, raft.ErrCorrupt) || !strings.Contains(err.Error(), "entry 1 has lost its kind") {
+			c.Errorf("got %v, want an ErrCorrupt that names the cause", err)
 		}
 	})
 }

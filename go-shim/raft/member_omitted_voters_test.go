@@ -44,7 +44,7 @@ func testRestartWithoutVoters(t *testing.T) {
 	if err := propose(1); err != nil {
 		t.Fatal(err)
 	}
-	if err := propose(); !errors.Is(err, raft.ErrConfig) || !strings.Contains(err.Error(), "set Config.Voters") {
+	if err := propose(); !errors.Is(err, raft.ErrConfig) || !strings.Contains(err.Error(), "the voters that the cluster began with") {
 		t.Errorf("without voters: %v", err)
 	}
 	if err := propose(1); err != nil {
@@ -53,7 +53,7 @@ func testRestartWithoutVoters(t *testing.T) {
 }
 
 // Config.Join lets a server start without knowing any member.
-func TestJoinInPlaceOfTheVotersStoresNoSnapshot(t *testing.T) {
+func TestJoinInPlaceOfTheVotersIsRejected(t *testing.T) {
 	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
 		joins := false
 		c.New = func(config raft.Config) (*raft.Node, error) {
@@ -63,17 +63,21 @@ func TestJoinInPlaceOfTheVotersStoresNoSnapshot(t *testing.T) {
 			return raft.New(config, ignoringFSM{}, c.Stores[config.ID], c.Network.Endpoint(config.ID))
 		}
 		c.StartAll()
-		result, err := c.Leader().Propose(c.Context(), []byte("x"))
-		if err != nil {
+		if _, err := c.Leader().Propose(c.Context(), []byte("x")); err != nil {
 			c.Fatal(err)
 		}
 		follower := c.Leader().State().ID%3 + 1
 		joins = true
+		c.Crash(follower)
+		if _, err := c.New(raft.Config{ID: follower}); !errors.Is(err, raft.ErrConfig) {
+			c.Fatalf("on its own log: %v", err)
+		}
+		c.Stores[follower] = &rafttest.Storage{}
 		c.Start(follower)
 		node := c.Nodes[follower]
-		c.Until("the command", func() bool { return node.State().AppliedIndex >= result.Index })
-		if err := node.Snapshot(result.Index, []byte("x")); !errors.Is(err, raft.ErrConfig) || node.Err() != nil {
-			c.Errorf("Snapshot returns %v, and the node's error is %v", err, node.Err())
+		c.Until("the server stops", func() bool { return node.Err() != nil })
+		if err := node.Err(); !errors.Is(err, raft.ErrConfig) || !strings.Contains(err.Error(), "the voters that the cluster began with") {
+			c.Errorf("on an empty storage: %v", err)
 		}
 	})
 }

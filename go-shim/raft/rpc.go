@@ -156,6 +156,9 @@ func (r *replica) receive(req *request, fetched *download) (*batch, error) {
 	case err == nil:
 	case err == core.ErrSnapshot:
 		return nil, err
+	case errors.Is(err, core.ErrConfig): // it cannot follow this leader until it restarts with Config.Voters
+		r.stop(makeError(err))
+		return nil, r.err
 	case fatal(err):
 		return nil, r.fail(err)
 	default:

@@ -85,11 +85,37 @@ pub struct Config {
 
 /// Why a configuration or a restored state was rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ConfigError(pub(crate) String);
+pub struct ConfigError {
+    text: String,
+    is_about_voters: bool,
+}
+
+impl ConfigError {
+    pub(crate) fn new(text: String) -> ConfigError {
+        ConfigError {
+            text,
+            is_about_voters: false,
+        }
+    }
+
+    pub(crate) fn about_voters(text: String) -> ConfigError {
+        ConfigError {
+            text,
+            is_about_voters: true,
+        }
+    }
+
+    /// Whether the stored state is sound, and needs other [`Config::voters`].
+    #[doc(hidden)] // for the C ABI
+    #[must_use]
+    pub fn is_about_voters(&self) -> bool {
+        self.is_about_voters
+    }
+}
 
 impl fmt::Display for ConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        f.write_str(&self.text)
     }
 }
 
@@ -139,7 +165,7 @@ impl Config {
 
     /// Checks that the values are valid and consistent with each other.
     pub fn validate(&self) -> Result<(), ConfigError> {
-        let fail = |text: String| Err(ConfigError(text));
+        let fail = |text: String| Err(ConfigError::new(text));
         let is_fixed = self.profile == Profile::Lab;
         if is_fixed && self.voters.is_empty() {
             return fail("voters is empty: name every server of the cluster, this one included".into());

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::bytes::Bytes;
-use crate::membership::{Change, Membership};
+use crate::membership::{Change, Membership, Standing};
 use crate::{Index, NodeId, Term};
 
 /// The content of a log entry.
@@ -44,6 +44,12 @@ pub struct Entry {
 }
 
 impl Entry {
+    /// Whether this entry, as the first of a log, gives the cluster its initial voters.
+    pub(crate) fn names_voters(&self) -> bool {
+        let is_voter = |(_, standing): &(NodeId, Standing)| *standing == Standing::Voter;
+        matches!(&self.payload, Payload::Change(change) if change.steps.iter().any(is_voter))
+    }
+
     /// Whether it changes the membership.
     pub(crate) fn is_change(&self) -> bool {
         matches!(self.payload, Payload::Change(_))

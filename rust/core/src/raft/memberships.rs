@@ -41,6 +41,11 @@ impl Memberships {
         initial.max(before_last).copied().unwrap_or(0)
     }
 
+    pub(super) fn has_voters_at(&self, index: Index) -> bool {
+        let in_effect = self.0.iter().rfind(|(from, _)| *from <= index);
+        in_effect.is_some_and(|(_, members)| !members.voters.is_empty())
+    }
+
     /// As of entry `index`. What was before that is needed no more.
     pub(super) fn at(&mut self, index: Index) -> &Membership {
         let after = self.0.iter().position(|(from, _)| *from > index);

@@ -5,8 +5,9 @@ use std::fmt;
 
 use super::state::{Raft, RoleState};
 use crate::config::{Config, ConfigError, Profile};
-use crate::entry::{Entry, HardState};
+use crate::entry::{Entry, HardState, Payload};
 use crate::leadership::{Leadership, Mode};
+use crate::membership::Change;
 use crate::message::{Appended, Ballot, Envelope, Message};
 use crate::outline::Outline;
 use crate::{Index, NodeId, Term};
@@ -33,6 +34,9 @@ pub enum ReceiveError {
     },
     /// The message is invalid; the text says why.
     Malformed(&'static str),
+    /// The leader's first entry names no voters, and [`Config::voters`] is empty. Restart the server with the voters
+    /// that the cluster began with. Only a server with an [identity](Config::without_identity) reports this.
+    NoVoters,
 }
 
 impl fmt::Display for ReceiveError {
@@ -44,6 +48,10 @@ impl fmt::Display for ReceiveError {
                 "server {from} is not another voter of this cluster, or sent no label"
             ),
             ReceiveError::Malformed(what) => write!(f, "malformed message: {what}"),
+            ReceiveError::NoVoters => f.write_str(
+                "no voters are configured, and the first log entry names none: start this server with the voters \
+                 that the cluster began with",
+            ),
         }
     }
 }
@@ -194,7 +202,7 @@ fn check_terms(entries: &[Entry], after: Term, up_to: Term) -> Result<(), &'stat
 pub(super) fn check_restored(config: &Config, outline: &Outline) -> Result<(), ConfigError> {
     let restored = &outline.restored;
     let HardState { term, voted_for } = restored.hard_state;
-    let corrupt = |text: &str| Err(ConfigError(format!("the restored state is corrupt: {text}")));
+    let corrupt = |text: &str| Err(ConfigError::new(format!("the restored state is corrupt: {text}")));
     if term >= NUMBER_MAX {
         return corrupt("its term is out of range");
     }
@@ -210,13 +218,13 @@ pub(super) fn check_restored(config: &Config, outline: &Outline) -> Result<(), C
         return corrupt(&format!("snapshot: {what}"));
     }
     if restored.entries.iter().any(Entry::is_carrier) {
-        return Err(ConfigError(
+        return Err(ConfigError::new(
             "the storage has an identity: use the service profile, and do not set without_identity".into(),
         ));
     }
     let is_service = config.profile == Profile::Service;
     if is_service && restored.snapshot.as_ref().is_some_and(|s| s.members.is_none()) {
-        return Err(ConfigError(
+        return Err(ConfigError::new(
             "the snapshot has no members, which the service profile needs: if the lab profile wrote it, start the \
              server in that profile; otherwise pass the members that were stored with it"
                 .into(),
@@ -235,4 +243,32 @@ pub(super) fn check_restored(config: &Config, outline: &Outline) -> Result<(), C
         return corrupt("the number or the size of the entries that it leaves out is out of range");
     }
     check_terms(&restored.entries, base_term, NUMBER_MAX - 1).or_else(|what| corrupt(&format!("log: {what}")))
+}
+
+/// Rejects a service's log from a storage that returns no-ops or membership changes as commands (rule 108).
+///
+/// A service's log begins with one of the two, and an identity is stored as a change. Any bytes can be a real
+/// command, so they count as evidence only if the log has no entry of the kind that they resemble.
+pub(super) fn check_entry_kinds(config: &Config, outline: &Outline) -> Result<(), ConfigError> {
+    if config.profile == Profile::Lab {
+        return Ok(());
+    }
+    let entries = &outline.restored.entries;
+    let has_noop = entries.iter().any(|entry| entry.payload == Payload::Noop);
+    let has_change = entries.iter().any(Entry::is_change);
+    let has_lost_kind = |(index, entry): &(Index, &Entry)| match &entry.payload {
+        Payload::Command(bytes) if bytes.is_empty() => *index == 1 && !has_noop,
+        Payload::Command(bytes) if !has_change => Change::from_bytes(bytes).is_some_and(|change| {
+            *index == 1 && !change.steps.is_empty() || config.has_identity() && change.is_carrier()
+        }),
+        _ => false,
+    };
+    let indexes = outline.positions().map(|(index, _)| index);
+    match indexes.zip(entries).find(has_lost_kind) {
+        None => Ok(()),
+        Some((index, _)) => Err(ConfigError::new(format!(
+            "the restored state is corrupt: entry {index} has lost its kind: the storage must save and return \
+             whether an entry is a command, a no-op or a membership change"
+        ))),
+    }
 }

@@ -38,6 +38,7 @@ fn rule_68_the_only_initial_voter_starts_no_second_cluster_after_contact_with_th
     trio.applies = true;
     trio.start(&[0, 1]);
     trio.run(5000);
+    trio.change(&[(1, Standing::Learner)]);
     trio.change(&[(1, Standing::Voter)]);
     let pre_vote = trio.intercept(1, 0);
     trio.wipe(&[0]);

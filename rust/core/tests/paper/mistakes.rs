@@ -1,6 +1,9 @@
-//! Ordinary mistakes of a host, which must not give a wrong result (rules 105 and 106).
+//! Ordinary mistakes of a host, which must not give a wrong result (rules 105, 106, 108 and 109).
 
-use pontoon_core::{Config, Envelope, Membership, Message, NodeId, Outgoing, Raft, ReadState, Restored, Standing};
+use pontoon_core::{
+    Change, Config, Envelope, Membership, Message, NodeId, Outgoing, Payload, Raft, ReadState, ReceiveError, Refused,
+    Restored, SnapshotError, Standing,
+};
 
 use crate::kit::trio::{Trio, config};
 
@@ -110,34 +113,89 @@ fn rule_106_a_changed_cluster_restarts_with_its_initial_voters() {
 }
 
 #[test]
-fn rule_106_a_server_without_its_initial_voters_takes_no_snapshot() {
-    let (mut trio, [_, follower, _]) = Trio::new(0);
-    trio.servers[follower] = Some(start_with(&trio, follower, &[]).unwrap());
-    trio.propose();
-    let (now_ms, index) = (trio.now_ms, trio.commit(follower));
-    while trio.raft(follower).next_apply(usize::MAX).is_some() {}
-    let error = trio.raft(follower).snapshot(now_ms, index, "state".into()).unwrap_err();
-    assert!(
-        error.to_string().contains("the voters that the cluster began with"),
-        "{error}"
-    );
-    trio.run(100);
-    restart(&mut trio, follower);
-    assert_eq!(trio.raft(follower).members().voters, [1, 2, 3]);
-}
-
-#[test]
-fn rule_106_a_server_without_its_initial_voters_is_not_recovered() {
+fn rule_106_a_restart_without_the_initial_voters_is_rejected() {
     let (mut trio, [_, follower, _]) = Trio::new(0);
     trio.applies = true;
     trio.change(&[(follower, Standing::Learner)]);
-    trio.change(&[(follower, Standing::Voter)]);
-    let mut raft = start_with(&trio, follower, &[]).unwrap();
-    let error = raft.recover(0, 77).unwrap_err();
-    assert!(
-        error.to_string().contains("does not name the initial members"),
-        "{error}"
+    let error = start_with(&trio, follower, &[]).unwrap_err();
+    assert!(error.contains("the voters that the cluster began with"), "{error}");
+    trio.snapshot(follower);
+    assert!(start_with(&trio, follower, &[]).is_ok(), "the snapshot has them");
+}
+
+#[test]
+fn rule_106_an_inspected_server_without_its_initial_voters_takes_no_part() {
+    let (mut trio, [leader, follower, _]) = Trio::new(0);
+    let config = Config {
+        voters: Vec::new(),
+        ..config(follower, 0)
+    };
+    let mut raft = Raft::restore_for_inspection(config, trio.disks[follower].0.clone().into(), 0).unwrap();
+    assert_eq!(
+        raft.take_identity_status().unwrap().cluster,
+        trio.identity(leader).cluster
     );
+    let request = trio.intercept(leader, follower);
+    assert_eq!(raft.receive(0, 0, request), Err(ReceiveError::NoVoters));
+    let error = raft.recover(0, 77).unwrap_err().to_string();
+    assert!(error.contains("does not name the initial members"), "{error}");
+}
+
+#[test]
+fn rule_106_a_first_entry_without_a_voter_is_rejected() {
+    let mut trio = Trio::stopped(0, Vec::new());
+    trio.bootstrap(0, &[1]);
+    trio.disks[0].0.entries[0].payload = Payload::Change(Change::new(vec![(1, Standing::Learner)]).into());
+    let error = start_with(&trio, 0, &[]).unwrap_err();
+    assert!(error.contains("the first log entry names none"), "{error}");
+}
+
+#[test]
+fn rule_106_a_new_server_without_the_initial_voters_takes_no_entries() {
+    for is_bootstrapped in [false, true] {
+        let (mut trio, [leader, follower, _]) = Trio::new(0);
+        trio.wipe(&[follower]);
+        if is_bootstrapped {
+            trio.bootstrap(follower, &[1, 2]);
+        }
+        trio.servers[follower] = Some(start_with(&trio, follower, &[]).unwrap());
+        let mut pass_request = || {
+            let (request, now_ms) = (trio.intercept(leader, follower), trio.now_ms);
+            trio.raft(follower).receive(now_ms, 0, request)?;
+            trio.settle(|m| matches!(&m.envelope.message, Message::AppendEntries(_)));
+            Ok(())
+        };
+        assert_eq!((0..10).try_for_each(|_| pass_request()), Err(ReceiveError::NoVoters));
+        assert_eq!(trio.raft(follower).status().last_index, 0);
+
+        restart(&mut trio, follower);
+        trio.run(5000);
+        assert_eq!(trio.commit(follower), trio.commit(leader));
+    }
+}
+
+#[test]
+fn rule_106_a_server_without_its_initial_voters_takes_no_snapshot() {
+    let mut trio = Trio::stopped(0, vec![1, 2, 3]);
+    (0..3).for_each(|at| trio.start_without_identity(at));
+    trio.run(5000);
+    let at = trio.propose();
+    trio.propose();
+    let config = Config {
+        voters: Vec::new(),
+        without_identity: true,
+        ..config(at, 0)
+    };
+    let stored = Restored {
+        commit_index: 3,
+        ..trio.disks[at].0.clone()
+    };
+    let mut raft = Raft::restore(config, stored, 0).unwrap();
+    while raft.next_apply(usize::MAX).is_some() {}
+    assert_eq!(raft.snapshot(0, 3, "state".into()), Err(SnapshotError::NoVoters));
+    raft.set_members(0, Membership::of(vec![1, 2, 3])).unwrap();
+    assert_eq!(raft.snapshot(0, 2, "state".into()), Err(SnapshotError::NoVoters));
+    assert_eq!(raft.snapshot(0, 3, "state".into()), Ok(()));
 }
 
 /// Refusing would protect nothing, and the log would grow without limit.
@@ -152,6 +210,66 @@ fn rule_106_a_snapshot_that_has_no_voters_is_replaced_by_a_later_one() {
     trio.propose();
     let (now_ms, index) = (trio.now_ms, trio.commit(follower));
     assert_eq!(trio.raft(follower).snapshot(now_ms, index, "state".into()), Ok(()));
+}
+
+fn without_kinds(stored: &Restored) -> Restored {
+    let mut stored = stored.clone();
+    for entry in &mut stored.entries {
+        entry.payload = Payload::Command(match &entry.payload {
+            Payload::Command(command) => command.clone(),
+            Payload::Noop => Vec::new().into(),
+            Payload::Change(change) => change.to_bytes().into(),
+        });
+    }
+    stored
+}
+
+#[test]
+fn rule_108_a_log_that_has_lost_its_kinds_is_rejected() {
+    let assert_rejected = |config: Config, stored: &Restored| {
+        let error = Raft::restore(config, without_kinds(stored), 0).unwrap_err();
+        assert!(error.to_string().contains("has lost its kind"), "{error}");
+    };
+    for (mut trio, [at, ..]) in [Trio::new(0), Trio::bootstrapped(0)] {
+        assert_rejected(config(at, 0), &trio.disks[at].0);
+        trio.snapshot(at);
+        assert_rejected(config(at, 0), &trio.disks[at].0);
+    }
+    let mut trio = Trio::stopped(0, vec![1, 2, 3]);
+    (0..3).for_each(|at| trio.start_without_identity(at));
+    trio.run(5000);
+    let config = Config {
+        without_identity: true,
+        ..config(0, 0)
+    };
+    assert_rejected(config, &trio.disks[0].0);
+}
+
+#[test]
+fn rule_108_a_command_may_resemble_any_entry() {
+    let (mut trio, [leader, ..]) = Trio::new(0);
+    let disguised = without_kinds(&trio.disks[leader].0);
+    for entry in &disguised.entries {
+        let (Payload::Command(command), now_ms) = (&entry.payload, trio.now_ms) else {
+            unreachable!()
+        };
+        trio.raft(leader).propose(now_ms, command.clone()).unwrap();
+    }
+    trio.run(100);
+    assert!(start_with(&trio, leader, &[1, 2, 3]).is_ok());
+    assert!(Raft::restore(Config::lab(1, vec![1, 2, 3], 0), disguised, 0).is_ok());
+}
+
+#[test]
+fn rule_109_a_recovery_needs_a_new_cluster_id() {
+    let (mut trio, [_, at, _]) = Trio::new(0);
+    let (old_id, now_ms) = (trio.identity(at).cluster.unwrap(), trio.now_ms);
+    let before = trio.raft(at).status();
+    for id in [0, old_id] {
+        assert!(matches!(trio.raft(at).recover(now_ms, id), Err(Refused::Invalid(_))));
+        assert_eq!(trio.raft(at).status(), before);
+    }
+    assert_eq!(trio.raft(at).recover(now_ms, old_id + 1), Ok(()));
 }
 
 #[test]

@@ -119,9 +119,7 @@ fn a_log_without_founders_needs_a_configuration() {
 #[test]
 fn only_the_first_entry_founds_a_cluster() {
     let mut server = server().service().tune(|config| config.voters.clear()).start();
-    server.hears(append(1).entries("1:- 1:+1 1:a").commit(3));
-    server.snapshots(3, "s");
-    server.hears(append(1).prev(3, 1).entries("1:b 1:~5").commit(3));
+    server.hears(append(1).entries("1:- 1:a 1:~5"));
     server.restart();
-    assert_eq!(server.commit(), 3);
+    assert_eq!(server.commit(), 0);
 }

@@ -38,7 +38,7 @@ pub extern "C" fn pontoon_kill(node: PontoonNode) -> PontoonStatus {
 }
 
 /// Frees a node and all memory that its outputs point to. It waits until the node's calls in other
-/// threads have returned. It must not be called from a callback of any node.
+/// threads have returned. In a callback of any node it fails with REENTRY.
 ///
 /// Errors: BAD_HANDLE, REENTRY.
 #[unsafe(no_mangle)]

@@ -128,15 +128,15 @@ pub unsafe extern "C" fn pontoon_check_probe(
 /// sense. Committed entries that this server lacks are lost, and its uncommitted entries become
 /// committed.
 ///
-/// Pass a random `cluster_id` other than 0. The other servers still have the old cluster's ID, so
-/// their messages are rejected from then on. The recovery is durable once you have stored the next
-/// batch from pontoon_work or pontoon_drain.
+/// Pass a random `cluster_id`. The other servers still have the old cluster's ID, so their messages
+/// are rejected from then on. The recovery is durable once you have stored the next batch from
+/// pontoon_work or pontoon_drain.
 ///
 /// In the log, a recovery is a term above 1 that has only membership changes. The last of them names
 /// only this server. Their number is not specified. A leader's term starts with a no-op instead.
 ///
 /// Errors: the common errors (see the top of this file), STRUCT_SIZE, MEMBERS (the node has no
-/// identity, or its storage has no data to recover).
+/// identity, its storage has no data to recover, or `cluster_id` is 0 or the old ID).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_recover(

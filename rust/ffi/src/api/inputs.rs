@@ -34,7 +34,8 @@ pub unsafe extern "C" fn pontoon_tick(node: PontoonNode, now_ms: u64, step: *mut
 /// message is a reply, `ticket` is ignored.
 ///
 /// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE, VERSION,
-/// DECODE, UNKNOWN_PEER, SNAPSHOT. Treat a rejected message as lost.
+/// DECODE, UNKNOWN_PEER, SNAPSHOT, CONFIG (PontoonConfig.voters is empty, although the cluster began
+/// with such a list: the node takes no entries). Treat a rejected message as lost.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_receive(
@@ -112,6 +113,7 @@ fn refused(error: ReceiveError) -> Failure {
     match error {
         ReceiveError::WrongReceiver { .. } | ReceiveError::UnknownSender { .. } => Failure::UnknownPeer(text),
         ReceiveError::Malformed(_) => Failure::Decode(text),
+        ReceiveError::NoVoters => Failure::Config(text),
     }
 }
 

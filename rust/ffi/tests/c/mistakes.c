@@ -156,6 +156,30 @@ static void a_reply_from_before_a_restart_completes_no_read(void) {
     for (id = 1; id <= 3; id++) stop(id);
 }
 
+static void a_log_needs_its_voters_and_its_kinds(void) {
+    PontoonConfig config = config_of(1, voters, 0);
+    PontoonEntry entries[8];
+    PontoonStored stored;
+    PontoonNode node;
+    char error[256];
+    size_t at;
+    start(1, 1, "kinds");
+    CHECK(write_word("a"));
+    CHECK_STATUS(PONTOON_ERR_MEMBERS, pontoon_recover(servers[1].node, now_ms, 0, NULL));
+    config.profile = PONTOON_PROFILE_SERVICE;
+    stored.struct_size = sizeof stored;
+    OK(pontoon_store_load(servers[1].store, 1, &stored, NULL, 0));
+    CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_make(&config, &stored, now_ms, &node, error, sizeof error));
+    CHECK(strstr(error, "the voters that the cluster began with") != NULL);
+
+    CHECK(stored.entries_len <= 8);
+    for (at = 0; at < stored.entries_len; at++) entries[at] = stored.entries[at], entries[at].kind = 0;
+    stored.entries = entries, config.voters_len = 1;
+    CHECK_STATUS(PONTOON_ERR_DECODE, pontoon_make(&config, &stored, now_ms, &node, error, sizeof error));
+    CHECK(strstr(error, "entry 1 has lost its kind") != NULL);
+    stop(1);
+}
+
 int main(void) {
     char directory[] = "/tmp/pontoon-mistakes-XXXXXX", command[64];
     CHECK(mkdtemp(directory) != NULL && chdir(directory) == 0);
@@ -164,6 +188,7 @@ int main(void) {
     a_callback_that_returns_zero_stops_the_node(&servers[1].persist_result, "persist returned 0");
     a_callback_that_returns_zero_stops_the_node(&servers[1].apply_result, "apply returned 0");
     a_reply_from_before_a_restart_completes_no_read();
+    a_log_needs_its_voters_and_its_kinds();
     snprintf(command, sizeof command, "rm -r %s", directory);
     CHECK(chdir("/") == 0 && system(command) == 0);
     puts("mistakes: ok");

@@ -1,7 +1,7 @@
 //! Mistakes of a host that starts a server. Each is tried on a copy of the server's disk, so the run goes on unchanged.
 
-use pontoon_core::{Bytes, Config, NodeId, Payload, Raft};
-use pontoon_testhost::apply;
+use pontoon_core::{AppendEntries, Bytes, Config, Entry, Envelope, Label, Message, NodeId, Payload, Raft, Restored};
+use pontoon_testhost::{Disk, apply};
 
 use crate::cluster::{Cluster, IDENTITY};
 use crate::invariant::{liveness, name};
@@ -10,23 +10,73 @@ use crate::scenario::Scenario;
 impl Scenario {
     pub(super) fn try_host_mistakes(&mut self, cluster: &mut Cluster, at: usize) {
         self.change_voters(cluster, at);
+        self.omit_voters(cluster, at);
+        self.drop_kinds(cluster, at);
+        self.recover_under_old_id(cluster, at);
         self.ignore_changes(cluster, at);
     }
 
-    /// A server that has the cluster's ID, and no snapshot, must not start with other initial voters. If it starts
-    /// with none, it must not store that membership (rule 106).
+    /// A server that has the cluster's ID, and no snapshot, must not start with other initial voters (rule 106).
     fn change_voters(&mut self, cluster: &mut Cluster, at: usize) {
         let (disk, mut config) = (cluster.servers[at].disk.contents(), self.plan.setup.config(at, 0));
         if cluster.servers[at].identity.stored.has_cluster_id && disk.base() == 0 && !config.voters.is_empty() {
             config.voters.push(99);
-            let started = disk.start(config.clone(), Some(1), 0);
-            config.voters.clear();
-            let is_forgotten = disk.start(config, Some(1), 0).is_ok_and(snapshots_without_voters);
+            let started = disk.start(config, Some(1), 0);
             cluster.trace.storage_fault(at, "is given other voters");
             cluster.check(IDENTITY.require(started.is_err(), || format!("{} starts with other voters", name(at))));
-            cluster.trace.storage_fault(at, "is given no voters");
-            cluster.check(IDENTITY.require(!is_forgotten, || {
-                format!("{} stores a snapshot without voters", name(at))
+        }
+    }
+
+    /// A server that is given no voters must neither start on a log that names none, nor receive one. Without an
+    /// identity it may, but must not store that membership (rule 106).
+    fn omit_voters(&mut self, cluster: &mut Cluster, at: usize) {
+        let (plain, mut config) = (cluster.servers[at].disk.plain(), self.plan.setup.config(at, 0));
+        if plain.snapshot.is_some() || plain.entries.is_empty() || config.voters.is_empty() {
+            return;
+        }
+        config.voters.clear();
+        let entries = plain.entries.clone();
+        let start = |stored, storage_id| Disk(stored).start(config.clone(), storage_id, 0);
+        let restarts = start(plain.clone(), Some(1)).is_ok();
+        let joins = start(Restored::default(), Some(1)).is_ok_and(|raft| accepts_log(raft, config.id, entries));
+        let snapshots = start(plain, None).is_ok_and(snapshots_without_voters);
+        cluster.trace.storage_fault(at, "is given no voters");
+        cluster.check(IDENTITY.require(!(restarts || joins || snapshots), || {
+            format!(
+                "{} has no voters, and restarts: {restarts}, joins: {joins}, snapshots: {snapshots}",
+                name(at)
+            )
+        }));
+    }
+
+    /// A server must not start if its storage returns the identity as a command (rule 108).
+    fn drop_kinds(&mut self, cluster: &mut Cluster, at: usize) {
+        let mut stored = cluster.servers[at].disk.contents().0.clone();
+        if stored.owner().is_none() {
+            return;
+        }
+        for entry in &mut stored.entries {
+            if let Payload::Change(change) = &entry.payload {
+                entry.payload = Payload::Command(change.to_bytes().into());
+            }
+        }
+        let started = Disk(stored).start(self.plan.setup.config(at, 0), Some(1), 0);
+        cluster.trace.storage_fault(at, "loses the kinds of its entries");
+        cluster.check(IDENTITY.require(started.is_err(), || {
+            format!("{} takes its identity for a command", name(at))
+        }));
+    }
+
+    /// A recovered cluster must not keep its ID (rule 109).
+    fn recover_under_old_id(&mut self, cluster: &mut Cluster, at: usize) {
+        let disk = cluster.servers[at].disk.contents();
+        if let Ok(mut raft) = disk.start(self.plan.setup.config(at, 0), Some(1), 0)
+            && let Some(id) = raft.take_identity_status().and_then(|status| status.cluster)
+        {
+            let result = raft.recover(0, id);
+            cluster.trace.storage_fault(at, "is given the old ID for a recovery");
+            cluster.check(IDENTITY.require(result.is_err(), || {
+                format!("{} is recovered under the old ID", name(at))
             }));
         }
     }
@@ -70,4 +120,23 @@ fn snapshots_without_voters(mut raft: Raft) -> bool {
     apply(&mut raft, 0, true);
     let taken = raft.snapshot(0, raft.status().delivered_index, Bytes::default());
     taken.is_ok() && raft.status().snapshot_index > 0 && raft.members().voters.is_empty()
+}
+
+/// Whether server `id` accepts a leader's request that has a whole log.
+fn accepts_log(mut raft: Raft, id: NodeId, entries: Vec<Entry>) -> bool {
+    let request = AppendEntries {
+        term: entries.last().map_or(1, |entry| entry.term),
+        seq: 1,
+        prev_log_index: 0,
+        prev_log_term: 0,
+        entries,
+        leader_commit: 0,
+    };
+    let envelope = Envelope {
+        from: id + 1,
+        to: id,
+        message: Message::AppendEntries(request),
+        label: Label::Absent,
+    };
+    raft.receive(0, 0, envelope).is_ok()
 }
