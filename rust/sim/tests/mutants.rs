@@ -13,7 +13,8 @@ use pontoon_sim::{report, run_seeds};
 
 /// Where the hunt begins for the mutants that few seeds detect. This only saves time, because the
 /// other seeds are tried next. `pontoon-sim --mutants` prints the current ones.
-const FIRST_SEEDS: [(&str, u64); 20] = [
+const FIRST_SEEDS: [(&str, u64); 21] = [
+    ("awaits-decision", 891),
     ("lease-ignores-ticks", 755),
     ("snapshots-first-entry", 487),
     ("resumes-cancelled-transfer", 386),
