@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -13,6 +14,9 @@ const showFunction = `local function show(...) local t = {} for i = 1, select("#
 
 // variableName is the part of Lua's errors that the reference lists as missing.
 var variableName = regexp.MustCompile(`(?:local|field|upvalue|global) '\w+' \((a \w+ value)\)`)
+
+// commandName is what pontoon-kv adds to an error of Redis.
+var commandName = regexp.MustCompile(`(called from script): '\w+'`)
 
 // scriptPair is a connection to pontoon-kv and one to redis-server.
 type scriptPair struct{ own, redis *session }
@@ -23,7 +27,8 @@ func newScriptPair(t *testing.T) scriptPair {
 
 func (p scriptPair) compare(args ...string) {
 	p.own.Helper()
-	if got, want := p.own.call(args...), variableName.ReplaceAllString(p.redis.call(args...), "$1"); got != want {
+	got := commandName.ReplaceAllString(p.own.call(args...), "$1")
+	if want := variableName.ReplaceAllString(p.redis.call(args...), "$1"); got != want {
 		p.own.Errorf("%.2000q\n     got %.600q\nRedis has %.600q", args, got, want)
 	}
 }
@@ -104,55 +109,54 @@ func throughScript(rng *rand.Rand, isRelative bool) []string {
 	return append(append([]string{"EVAL", source, "0"}, commands[0]...), commands[1]...)
 }
 
-// luaWriter writes random programs over a few variables, which never fail and always end.
-type luaWriter struct{ *rand.Rand }
-
-var luaForms = map[byte][]string{
-	'V': {"a", "b", "c"},
-	'L': {"V", "V", "t.x", "t[num(E) % 3 + 1]"},
-	'e': {"V", "V", "V", "nil", "true", "false", "1", "2", "'s'", "t.x", "t[1]", "g()"},
-	'E': {
-		"e", "e", "E and E", "E or E", "(E and E or E)", "not E", "(E == E)", "(E ~= E)", "(num(E) < num(E))", "(num(E) >= num(E))",
-		"(num(E) + num(E) * 2) % 7", "-num(E) + 9", "two(E, E)", "(two(E, E))", "#(tostring((E)) .. tostring((E)))", "select('#', E, E)",
-		"({E, x = E, E})[2]", "(function(...) return E, ... end)(E)", "(function(a) a = two(E, a) return a end)(E)",
-	},
-	'S': {
-		"L = E", "V = E", "a, b = E, E", "c, t.x, a = E, E", "b, a = a, b", "local V", "local V = E", "local a, b, c = E, E", "log(E, E)", "log(a, b, c)",
-		"if E then B end", "if E then B elseif E then B else B end", "do B end", "for i = 1, 2 do B if E then break end B end",
-		"for _, V in ipairs({1, 2}) do B end", "do local n = 0 repeat B n = n + 1 until n > 1 or E end",
-		"do local n = 0 while n < 2 and (E) do n = n + 1 do B if E then break end end end end",
-		"g = function() V = 3 return V end",
-		"g = function() return V end", "pcall(function() B if E then error() end B end)", "coroutine.wrap(function() B coroutine.yield() B end)()",
-	},
-	'B': {"S;", "S; S;", "S; S; S;"},
-}
-
-var luaSymbol = regexp.MustCompile(`\b[VLEeSB]\b`)
-
-func (w luaWriter) expand(text string, depth int) string {
-	return luaSymbol.ReplaceAllStringFunc(text, func(symbol string) string {
-		forms := luaForms[symbol[0]]
-		if depth > 6 {
-			forms = forms[:1]
-		}
-		return w.expand(forms[w.IntN(len(forms))], depth+1)
-	})
-}
-
-// gopher-lua compiles several constructs wrongly, which internal/script avoids. This looks for more.
-func TestRandomProgramsMatchRedis(t *testing.T) {
+// gopher-lua compiles several constructs wrongly, which internal/script avoids. This looks for more. PONTOON_SEEDS is
+// the number of scripts in hundreds, and PONTOON_SEED the first seed.
+func TestRandomScriptsMatchRedis(t *testing.T) {
 	t.Parallel()
-	const prelude = `local out, t, g, a, b, c = {}, {}, function() end, 1
-local function log(...) for i = 1, select("#", ...) do out[#out + 1] = tostring((select(i, ...))) end end
-local function num(v) return tonumber(v) or 4 end local function two(x, y) return y, x end
-`
-	p, seeds := newScriptPair(t), uint64(16)
-	fmt.Sscan(os.Getenv("PONTOON_SEEDS"), &seeds)
-	for seed := uint64(0); seed < 100*seeds && !t.Failed(); seed++ {
-		body := luaWriter{rand.New(rand.NewPCG(seed, 0))}.expand("B B", 0)
-		p.compare("EVAL", prelude+body+" log(a, b, c, t.x, t[1], t[2], g()) return table.concat(out, ' ')", "0")
+	p, first, hundreds := newScriptPair(t), uint64(0), uint64(40)
+	fmt.Sscan(os.Getenv("PONTOON_SEED"), &first)
+	fmt.Sscan(os.Getenv("PONTOON_SEEDS"), &hundreds)
+	for seed, differences := first, 0; seed < first+100*hundreds && differences < 10; seed++ {
+		source := randomScript(seed)
+		if got, want := p.own.call("EVAL", source, "0"), p.redis.call("EVAL", source, "0"); got != want || got[0] == '-' {
+			t.Errorf("PONTOON_SEED=%d:\n%s\n     got %q\nRedis has %q", seed, source, got, want)
+			differences++
+		}
 	}
 }
+
+// TestRandomScriptsMatchRecordedReplies needs no Redis. After a change of the generator, run it with PONTOON_RECORD=1,
+// which takes the replies from redis-server.
+func TestRandomScriptsMatchRecordedReplies(t *testing.T) {
+	t.Parallel()
+	const path, scripts = "testdata/random-scripts.txt", 600
+	replyTo := func(s *session, seed int) string { // the sign of a computed nan depends on the CPU
+		_, text, _ := strings.Cut(s.call("EVAL", randomScript(uint64(seed)), "0"), " ")
+		return strconv.Quote(signedNaN.ReplaceAllString(text, " nan "))
+	}
+	if os.Getenv("PONTOON_RECORD") != "" {
+		redis, lines := connect(t, startRedis(t)), ""
+		for seed := range scripts {
+			lines += replyTo(redis, seed) + "\n"
+		}
+		if err := os.WriteFile(path, []byte(lines), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	lines, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	own, recorded := connect(t, alone(t, "")), strings.Split(string(lines), "\n")
+	for seed := range scripts {
+		if got := replyTo(own, seed); got != recorded[seed] {
+			t.Errorf("seed %d:\n%s\n     got %s\nRedis has %s", seed, randomScript(uint64(seed)), got, recorded[seed])
+		}
+	}
+}
+
+// signedNaN includes the padding of a nan.
+var signedNaN = regexp.MustCompile(`(?i)[-+ ]*nan *`)
 
 func TestRandomPatternsMatchRedis(t *testing.T) {
 	t.Parallel()

@@ -2,7 +2,6 @@ package script
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 
 	lua "github.com/yuin/gopher-lua"
@@ -33,11 +32,11 @@ func assert(c call) int {
 	case c.isMissing(2):
 		return c.fail("assertion failed!")
 	}
-	return c.fail("%s", c.text(2))
+	return c.fail("%s", beforeZero(c.text(2)))
 }
 
 func raiseError(c call) int {
-	level := c.integerOr(2, 1)
+	level := c.intOr(2, 1)
 	if message, ok := toText(c.arg(1)); ok && level > 0 {
 		return c.raise(lua.LString(c.where(level) + message))
 	}
@@ -73,7 +72,7 @@ func selectArguments(c call) int {
 	if s, ok := c.arg(1).(lua.LString); ok && strings.HasPrefix(string(s), "#") {
 		return c.returnInteger(c.count() - 1)
 	}
-	first := c.integer(1)
+	first := c.int(1)
 	if first < 0 {
 		first += c.count()
 	}
@@ -85,7 +84,7 @@ func selectArguments(c call) int {
 
 func unpack(c call) int {
 	t := c.table(1)
-	first, last := c.integerOr(2, 1), c.integerOr(3, c.length(t))
+	first, last := c.intOr(2, 1), c.intOr(3, c.length(t))
 	if last-first+1 > resultsMax-c.count() {
 		return c.fail("too many results to unpack")
 	}
@@ -96,7 +95,11 @@ func unpack(c call) int {
 }
 
 func next(c call) int {
-	key, value := c.table(1).Next(c.arg(2))
+	t := c.table(1)
+	if !c.isMissing(2) && !hasPosition(t, c.arg(2)) {
+		return c.raise(lua.LString("invalid key to 'next'"))
+	}
+	key, value := t.Next(c.arg(2))
 	if key == lua.LNil {
 		return c.returns(lua.LNil)
 	}
@@ -109,7 +112,7 @@ func ipairs(c call) int { return c.returns(c.nextIndex, c.table(1), lua.LNumber(
 
 // nextIndex is the iterator of ipairs.
 func nextIndex(c call) int {
-	index := c.integer(2) + 1
+	index := c.int(2) + 1
 	if value := element(c.table(1), index); value != lua.LNil {
 		return c.returns(lua.LNumber(index), value)
 	}
@@ -132,28 +135,21 @@ func setMetatable(c call) int {
 }
 
 func tonumber(c call) int {
-	base := c.integerOr(2, 10)
-	if base == 10 {
-		if x, ok := toNumber(c.value(1)); ok {
-			return c.returns(lua.LNumber(x))
+	var x float64
+	var ok bool
+	if base := c.intOr(2, 10); base == 10 {
+		x, ok = c.toNumber(c.value(1))
+	} else {
+		text := c.text(1)
+		if base < 2 || base > 36 {
+			return c.badArgument(2, "base out of range")
 		}
+		x, ok = c.parseNumber(text, base)
+	}
+	if !ok {
 		return c.returns(lua.LNil)
 	}
-	text := c.text(1)
-	if base < 2 || base > 36 {
-		return c.badArgument(2, "base out of range")
-	}
-	if len(text) > numeralMax {
-		return c.returns(lua.LNil)
-	}
-	digits := strings.ToLower(strings.Trim(text, spaces))
-	if base == 16 {
-		digits = strings.TrimPrefix(digits, "0x")
-	}
-	if n, err := strconv.ParseUint(digits, base, 64); err == nil {
-		return c.returns(lua.LNumber(n))
-	}
-	return c.returns(lua.LNil)
+	return c.returns(lua.LNumber(x))
 }
 
 func tostring(c call) int {

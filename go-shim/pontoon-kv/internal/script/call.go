@@ -95,7 +95,7 @@ func (c call) text(n int) string {
 }
 
 func (c call) number(n int) float64 {
-	x, ok := toNumber(c.arg(n))
+	x, ok := c.toNumber(c.arg(n))
 	if !ok {
 		c.badType(n, "number")
 	}
@@ -110,6 +110,16 @@ func (c call) integerOr(n, otherwise int) int {
 		return otherwise
 	}
 	return c.integer(n)
+}
+
+// int is an argument that Lua converts to C's int, which keeps the low 32 bits.
+func (c call) int(n int) int { return int(int32(truncate(c.number(n)))) }
+
+func (c call) intOr(n, otherwise int) int {
+	if c.isMissing(n) {
+		return otherwise
+	}
+	return c.int(n)
 }
 
 func (c call) table(n int) *lua.LTable {

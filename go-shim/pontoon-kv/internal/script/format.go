@@ -1,7 +1,6 @@
 package script
 
 import (
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -76,28 +75,23 @@ func (c call) parseDirective(s string) (d directive, rest string) {
 func (c call) formatArgument(d directive, n int) string {
 	switch d.verb {
 	case 'c':
-		return d.pad(strings.TrimRight(string([]byte{byte(c.integer(n))}), "\x00"))
+		code := truncate(c.number(n))
+		if code != int64(int32(code)) {
+			code = 0 // the low byte of x86-64's result for an overflow
+		}
+		return beforeZero(d.pad(string([]byte{byte(code)})))
 	case 'd', 'i':
-		return d.print('d', truncate(c.number(n)))
-	case 'u':
-		return d.print('d', unsigned(c.number(n)))
-	case 'o', 'x', 'X':
-		return d.print(d.verb, unsigned(c.number(n)))
+		return printInteger(d.layout("ll"), truncate(c.number(n)))
+	case 'o', 'u', 'x', 'X':
+		return printInteger(d.layout("ll"), unsigned(c.number(n)))
 	case 'e', 'E', 'f', 'g', 'G':
-		x := c.number(n)
-		if math.IsInf(x, 0) || math.IsNaN(x) {
-			return d.pad(formatNumber(x, 0))
-		}
-		if d.precision < 0 {
-			d.precision = 6
-		}
-		return d.print(d.verb, x)
+		return printFloat(d.layout(""), c.number(n))
 	case 's':
 		s := c.text(n)
 		if d.precision < 0 && len(s) >= 100 { // Lua copies a long string whole, and passes any other to C
 			return s
 		}
-		s, _, _ = strings.Cut(s, "\x00")
+		s = beforeZero(s)
 		if d.precision >= 0 {
 			s = s[:min(len(s), d.precision)]
 		}
@@ -107,14 +101,16 @@ func (c call) formatArgument(d directive, n int) string {
 	return ""
 }
 
-func unsigned(x float64) uint64 {
-	if 1<<63 <= x && x < 1<<64 {
-		return uint64(x)
+// unsigned returns the bits of C's conversion to unsigned long on x86-64.
+func unsigned(x float64) int64 {
+	if x >= 1<<63 {
+		return truncate(x-(1<<63)) ^ math.MinInt64
 	}
-	return uint64(truncate(x))
+	return truncate(x)
 }
 
-func (d directive) print(verb byte, value any) string {
+// layout returns the directive for C's printf.
+func (d directive) layout(modifier string) string {
 	layout := "%" + d.flags
 	if d.width > 0 {
 		layout += strconv.Itoa(d.width)
@@ -122,7 +118,7 @@ func (d directive) print(verb byte, value any) string {
 	if d.precision >= 0 {
 		layout += "." + strconv.Itoa(d.precision)
 	}
-	return fmt.Sprintf(layout+string(rune(verb)), value)
+	return layout + modifier + string(rune(d.verb))
 }
 
 // pad counts bytes, where package fmt would count characters.

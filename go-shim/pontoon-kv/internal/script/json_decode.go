@@ -1,7 +1,6 @@
 package script
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -25,8 +24,6 @@ const (
 var (
 	punctuation = [256]string{'{': objectBegin, '}': objectEnd, '[': arrayBegin, ']': arrayEnd, ':': colon, ',': comma, 0: endOfText}
 	unescaped   = [256]string{'"': `"`, '\\': `\`, '/': "/", 'b': "\b", 'f': "\f", 'n': "\n", 'r': "\r", 't': "\t"}
-	// jsonNumber is what C's strtod accepts.
-	jsonNumber = regexp.MustCompile(`^(?i)(?:[-+]?(?:0x[0-9a-f]+|(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?|inf(?:inity)?)|nan)`)
 )
 
 type token struct {
@@ -121,10 +118,15 @@ func (d *jsonDecoder) scan() token {
 	case strings.HasPrefix(rest, "null"):
 		return take("T_NULL", 4, d.null)
 	}
-	number := jsonNumber.FindString(rest[:min(len(rest), numeralMax)])
-	if x, ok := parseNumber(number); ok && first != '.' {
-		return take("T_NUMBER", len(number), lua.LNumber(x))
-	} else if first == '-' || first == '+' {
+	word := strings.ToLower(rest[:min(len(rest), 3)])
+	if isDigit(first) || first == '-' || first == '+' || word == "inf" || word == "nan" {
+		numeral := rest[:min(len(rest), 2*numeralMax)]
+		if end := strings.IndexAny(numeral, ",]}"); end >= 0 { // the conversion copies its input
+			numeral = numeral[:end]
+		}
+		if x, length := d.parsePrefix(numeral, 10); length > 0 {
+			return take("T_NUMBER", length, lua.LNumber(x))
+		}
 		return take("invalid number", 0, nil)
 	}
 	return take("invalid token", 0, nil)

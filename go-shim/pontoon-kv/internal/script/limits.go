@@ -26,7 +26,7 @@ const (
 	stackMax     = 32 << 10 // values on the stack
 	protectedMax = 20       // calls of pcall and xpcall in progress
 	resultsMax   = 8000     // of unpack and string.byte, as in Redis
-	numeralMax   = 4 << 10  // bytes of a string that converts to a number; the conversion cannot be interrupted
+	numeralMax   = 4 << 10  // bytes of a number in a string; the conversion cannot be interrupted
 
 	coroutineCallsMax = 100
 	coroutineStackMax = 1 << 10
@@ -71,6 +71,7 @@ var (
 	errReply     = LimitError(fmt.Sprintf("%d MiB for its reply", replyMax>>20))
 	errSource    = LimitError(fmt.Sprintf("%d KiB for its source", sourceMax>>10))
 	errNesting   = LimitError(fmt.Sprintf("%d levels for its reply, which may contain itself", nestingMax))
+	errNumeral   = LimitError(fmt.Sprintf("%d KiB for a number in a string", numeralMax>>10))
 	errPattern   = LimitError(fmt.Sprintf("%d repetitions and captures in a pattern", nestingMax))
 	errProtected = LimitError(fmt.Sprintf("%d nested calls of pcall", protectedMax))
 	errStack     = LimitError(fmt.Sprintf("%d nested calls or %d values on its stack (%d and %d in a coroutine): stack overflow",

@@ -85,7 +85,7 @@ func TestScriptsFailAtTheirLimits(t *testing.T) {
 	m := NewMachine()
 	for want, sources := range map[error][]string{
 		errMemory: {
-			"return string.rep('x', 2^40)", "return string.rep('xyz', 2^62)", "local s = 'x' while true do s = s .. s end",
+			"return string.rep('x', 2^30)", "return string.rep('xyz', 2^31 - 1)", "local s = 'x' while true do s = s .. s end",
 			"local t = {} while true do table.insert(t, 1) end", "local t = {} for i = 1, 1e9 do rawset(t, -i, i) end",
 			"local f while true do local g = f f = function() return g end end", "local t while true do t = {t} end",
 			"local function f(...) local t = {...} return f(t, unpack({}, 1, 5000)) end f()",
@@ -97,8 +97,8 @@ func TestScriptsFailAtTheirLimits(t *testing.T) {
 			megabyte + "local t = {big} for i = 1, 40 do t = {t, t} end return cjson.encode(t)",
 			megabyte + "local t = {} while true do t[#t + 1] = select(2, pcall(error, big .. 1)) end",
 			"return cjson.decode('[' .. string.rep('[],', 1e6) .. '1]')", "local function f() coroutine.wrap(f)() end f()",
-			"pcall(string.rep, 'x', 2^40) return 1", "xpcall(function() string.rep('x', 2^40) end, function() return 1 end) return 1",
-			"coroutine.resume(coroutine.create(function() string.rep('x', 2^40) end)) return 1",
+			"pcall(string.rep, 'x', 2^30) return 1", "xpcall(function() string.rep('x', 2^30) end, function() return 1 end) return 1",
+			"coroutine.resume(coroutine.create(function() string.rep('x', 2^30) end)) return 1",
 		},
 		errStack: {
 			"local function f() return 1 + f() end f()", "local function f() return 1 + f() end pcall(f) return 1",
@@ -112,6 +112,7 @@ func TestScriptsFailAtTheirLimits(t *testing.T) {
 		errNesting:   {"local t = {} t[1] = t return t", "local t = {} t.map = {a = t} return t"},
 		errReply:     {"local t = {1} for i = 1, 60 do t = {t, t, string.rep('x', 1000)} end return t", "return string.rep('x', 21 * 2^20)"},
 		errPattern:   {"return string.rep('a', 5000):find(string.rep('a?', 5000))"},
+		errNumeral:   {"return tonumber(('1'):rep(2^24))", "return ('1'):rep(5000) + 1", "return cjson.decode(('1'):rep(5000))"},
 		errSource:    {"loadstring(string.rep(' ', 1e5))"},
 	} {
 		for _, source := range sources {
@@ -133,7 +134,9 @@ func TestEndlessScriptsRunOutOfTime(t *testing.T) {
 		"return string.find(string.rep('a', 200), string.rep('a*', 30) .. 'b')",
 		"return string.gsub(string.rep('a', 200), string.rep('.-', 30) .. 'b', '')",
 		"local s = string.rep('(', 2^23) return s:match('%b()')", "local s = string.rep('x', 2^24) return s:find(s:sub(2^23) .. 'y', 1, true)",
-		megabyte + "return big:find('[' .. big:upper() .. ']')", "table.insert({}, -2^50, 1)",
+		megabyte + "return big:find('[' .. big:upper() .. ']')", "table.insert({}, -2^31, 1)",
+		"local s, t = (' '):rep(2^24) .. 1, {} for i = 1, 7000 do t[i] = s end return string.char(unpack(t))",
+		"local k = ('x'):rep(2^25) return #{" + strings.Repeat("[k]=1,", 9000) + "}",
 		"table.sort({1, 2}, function() while true do end end)",
 		megabyte + "local other = big .. 'y' while big < other do end", "loadstring('while true do end')()",
 	} {
@@ -147,8 +150,8 @@ func TestEndlessScriptsRunOutOfTime(t *testing.T) {
 	}
 }
 
-func TestHugeNumeralIsNotConverted(t *testing.T) {
-	const source = "return {tonumber(('0'):rep(4000) .. 7), not tonumber(('1'):rep(2^24))}"
+func TestLongStringsConvertToNumbers(t *testing.T) {
+	const source = "return {tonumber(('0'):rep(4000) .. 7 .. (' '):rep(9000)), not tonumber(('x'):rep(2^24))}"
 	if got, err := run(t, NewMachine(), source, time.Hour); got != "*2\r\n:7\r\n:1\r\n" {
 		t.Errorf("%q, %v", got, err)
 	}

@@ -70,7 +70,7 @@ func NewMachine() *Machine {
 		thread.Call(thread.GetTop()-1, lua.MultRet)
 		return thread.GetTop()
 	})
-	m.visible, m.globals = m.library(baseLibrary()), m.library(operators)
+	m.visible, m.globals = m.library(baseLibrary()), m.library(operators())
 	text := m.library(stringLibrary)
 	for name, value := range map[string]lua.LValue{
 		"_G": m.visible, "_VERSION": lua.LString("Lua 5.1"), "string": text, "table": m.library(tableLibrary), "math": m.mathLibrary(),
@@ -275,7 +275,6 @@ var (
 		regexp.MustCompile(`(?s)attempt to index a non-table object\((\w+)\).*`):                   "attempt to index a $1 value",
 		regexp.MustCompile(`cannot perform \w+ operation between (?:number and )?(\w+).*`):         "attempt to perform arithmetic on a $1 value",
 		regexp.MustCompile(`compare (?:(table) with table|(nil) with nil|(boolean) with boolean)`): "compare two $1$2$3 values",
-		regexp.MustCompile(`__unm undefined`):                                                      "attempt to negate a value that is not a number",
 	}
 )
 

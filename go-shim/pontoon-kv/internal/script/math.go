@@ -2,6 +2,7 @@ package script
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"math/bits"
 
@@ -13,41 +14,32 @@ func (m *Machine) mathLibrary() *lua.LTable {
 		"min": extreme(func(x, best float64) bool { return x < best }),
 		"max": extreme(func(x, best float64) bool { return x > best }),
 		"modf": func(c call) int {
-			whole, fraction := math.Modf(c.number(1))
+			whole, fraction := modf(c.number(1))
 			return c.returns(lua.LNumber(whole), lua.LNumber(fraction))
 		},
 		"frexp": func(c call) int {
 			fraction, exponent := math.Frexp(c.number(1))
 			return c.returns(lua.LNumber(fraction), lua.LNumber(exponent))
 		},
-		"ldexp":  func(c call) int { return c.returns(lua.LNumber(math.Ldexp(c.number(1), c.integer(2)))) },
+		"ldexp":  func(c call) int { return c.returns(lua.LNumber(math.Ldexp(c.number(1), c.int(2)))) },
 		"random": random, "randomseed": seedRandom,
 	}
-	for name, f := range map[string]func(float64) float64{
-		"abs": math.Abs, "ceil": math.Ceil, "floor": math.Floor, "sqrt": math.Sqrt, "exp": math.Exp, "log": math.Log, "log10": log10,
-		"sin": math.Sin, "cos": math.Cos, "tan": math.Tan, "asin": math.Asin, "acos": math.Acos, "atan": math.Atan,
-		"sinh": math.Sinh, "cosh": math.Cosh, "tanh": math.Tanh,
+	unary := map[string]func(float64) float64{
+		"abs": math.Abs, "ceil": math.Ceil, "floor": math.Floor, "sqrt": math.Sqrt,
 		"deg": func(x float64) float64 { return x / (math.Pi / 180) },
 		"rad": func(x float64) float64 { return x * (math.Pi / 180) },
-	} {
+	}
+	maps.Copy(unary, unaryMath)
+	for name, f := range unary {
 		functions[name] = func(c call) int { return c.returns(lua.LNumber(f(c.number(1)))) }
 	}
-	for name, f := range map[string]func(a, b float64) float64{"pow": math.Pow, "fmod": math.Mod, "mod": math.Mod, "atan2": math.Atan2} {
+	for name, f := range map[string]func(a, b float64) float64{"pow": pow, "fmod": fmod, "mod": fmod, "atan2": atan2} {
 		functions[name] = func(c call) int { return c.returns(lua.LNumber(f(c.number(1), c.number(2)))) }
 	}
 	library := m.library(functions)
 	library.RawSetString("pi", lua.LNumber(math.Pi))
 	library.RawSetString("huge", lua.LNumber(math.Inf(1)))
 	return library
-}
-
-// log10 is exact for powers of ten, as in C. Go's result for 1000 is below 3.
-func log10(x float64) float64 {
-	result := math.Log10(x)
-	if whole := math.Round(result); x > 0 && math.Pow(10, whole) == x {
-		return whole
-	}
-	return result
 }
 
 func extreme(isBetter func(x, best float64) bool) builtin {
@@ -65,7 +57,7 @@ func extreme(isBetter func(x, best float64) bool) builtin {
 
 // seedRandom is srand48 of POSIX, so that a seed gives the same numbers as in Redis.
 func seedRandom(c call) int {
-	c.Machine.random = uint64(uint32(c.integer(1)))<<16 | 0x330e
+	c.Machine.random = uint64(uint32(c.int(1)))<<16 | 0x330e
 	return 0
 }
 
@@ -78,11 +70,11 @@ func random(c call) int {
 		return c.returns(lua.LNumber(fraction))
 	case 1:
 	case 2:
-		low = c.integer(1)
+		low = c.int(1)
 	default:
 		return c.fail("wrong number of arguments")
 	}
-	high := c.integer(c.count())
+	high := c.int(c.count())
 	if low > high {
 		return c.badArgument(c.count(), "interval is empty")
 	}
@@ -102,15 +94,20 @@ var bitLibrary = map[string]builtin{
 	"bor":     combineBits(func(a, b uint32) uint32 { return a | b }),
 	"bxor":    combineBits(func(a, b uint32) uint32 { return a ^ b }),
 	"tohex": func(c call) int {
-		layout, count := "%08x", c.integerOr(2, 8)
+		value, layout, count := c.bits(1), "%08x", 8
+		if c.count() > 1 {
+			count = int(int32(c.bits(2)))
+		}
 		if count < 0 {
 			layout, count = "%08X", -count
 		}
-		return c.returnText(fmt.Sprintf(layout, c.bits(1))[8-min(count, 8):])
+		return c.returnText(fmt.Sprintf(layout, value)[8-min(count, 8):])
 	},
 }
 
-func (c call) bits(n int) uint32       { return uint32(truncate(math.RoundToEven(c.number(n)))) }
+// bits rounds as LuaBitOp does: the sum has the integer in the low bits of its mantissa, unless that exceeds 2^51.
+func (c call) bits(n int) uint32 { return uint32(math.Float64bits(c.number(n) + (1<<52 + 1<<51))) }
+
 func (c call) returnBits(b uint32) int { return c.returnInteger(int(int32(b))) }
 
 func combineBits(combine func(a, b uint32) uint32) builtin {

@@ -26,9 +26,7 @@ type matcher struct {
 }
 
 func (c call) newMatcher() *matcher {
-	m := &matcher{call: c, subject: c.text(1)}
-	m.pattern, _, _ = strings.Cut(c.text(2), "\x00") // as in Lua 5.1
-	return m
+	return &matcher{call: c, subject: c.text(1), pattern: beforeZero(c.text(2))}
 }
 
 func (m *matcher) readAnchor() { m.pattern, m.isAnchored = strings.CutPrefix(m.pattern, "^") }

@@ -123,7 +123,7 @@ func setProtocol(c call) int {
 	if c.count() != 1 {
 		return c.raise(c.tableWith("err", "ERR redis.setresp() requires one argument."))
 	}
-	version, _ := toNumber(c.arg(1))
+	version, _ := c.toNumber(c.arg(1))
 	if version != 2 && version != 3 {
 		return c.raise(c.tableWith("err", "ERR RESP version must be 2 or 3."))
 	}

@@ -28,8 +28,7 @@ func (e *encoder) write(parts ...string) {
 var oneLine = strings.NewReplacer("\r", " ", "\n", " ")
 
 func (e *encoder) line(kind rune, text string) {
-	text, _, _ = strings.Cut(text, "\x00")
-	e.write(string(kind), oneLine.Replace(text), "\r\n")
+	e.write(string(kind), oneLine.Replace(beforeZero(text)), "\r\n")
 }
 
 func (e *encoder) header(kind rune, n int64) { e.write(string(kind), strconv.FormatInt(n, 10), "\r\n") }

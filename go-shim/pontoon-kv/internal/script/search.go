@@ -68,7 +68,7 @@ func gmatch(c call) int {
 func gsub(c call) int {
 	m := c.newMatcher()
 	m.readAnchor()
-	most := c.integerOr(4, len(m.subject)+1)
+	most := c.intOr(4, len(m.subject)+1)
 	if m.isAnchored {
 		most = min(most, 1)
 	}
