@@ -92,7 +92,8 @@ func (s *session) call(args ...string) string {
 func randomCommand(rng *rand.Rand, isRelative bool) []string {
 	pick := func(words ...string) string { return words[rng.IntN(len(words))] }
 	forms := []string{
-		"GET k", "MGET k k k", "STRLEN k", "SET k v", "SET k v", "SET k v o", "SET k v o o", "SET k v o o o", "SETNX k v", "MSET k v k v",
+		"GET k", "MGET k k k", "STRLEN k", "GETRANGE k i i", "GETRANGE k i i",
+		"SET k v", "SET k v", "SET k v o", "SET k v o o", "SET k v o o o", "SETNX k v", "MSET k v k v",
 		"MSET k v k", "MSETNX k v k v", "MSETNX k v k", "GETSET k v", "GETDEL k", "GETEX k", "GETEX k o", "GETEX k o o", "APPEND k v", "INCR k", "DECR k",
 		"INCRBY k v", "DECRBY k v", "EXISTS k k", "TOUCH k", "DEL k k", "UNLINK k", "TYPE k", "RENAME k k", "RENAMENX k k", "PERSIST k",
 		"EXPIREAT k t", "PEXPIREAT k t", "EXPIREAT k t c", "PEXPIREAT k t c c", "EXPIRETIME k", "PEXPIRETIME k", "EXPIRE k x", "SETEX k x v",
@@ -111,6 +112,8 @@ func randomCommand(rng *rand.Rand, isRelative bool) []string {
 			word = pick("a", "b", "ab", "a-", "{a}\x00\xff")
 		case "v":
 			word = pick("1", "-5", "007", "+1", "-0", " 1", "", "x\r\ny", "9223372036854775807", "-9223372036854775808", strings.Repeat("L", 1020))
+		case "i":
+			word = pick("0", "1", "2", "-1", "-2", "-30", "30", "x", "9223372036854775807", "-9223372036854775808")
 		case "t":
 			word = pick(at, at, "1")
 		case "r":

@@ -17,7 +17,8 @@ func TestCommandsOfEntryVersion2AreFixed(t *testing.T) {
 	for isWrite, names := range want {
 		var got []string
 		for name, c := range commands {
-			if name == c.name && c.run != nil && c.has(writes) == isWrite {
+			isLogged := c.run != nil && c.name != "getrange" // see TestGetRangeAndTimeStayOutOfTheLog
+			if name == c.name && isLogged && c.has(writes) == isWrite {
 				got = append(got, name)
 			}
 		}

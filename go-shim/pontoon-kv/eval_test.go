@@ -284,6 +284,39 @@ func TestMemoryLimitLetsScriptsDelete(t *testing.T) {
 	})
 }
 
+func TestScriptCannotPassTheMemoryLimitAfterAWrite(t *testing.T) {
+	withMemoryLimit(t, true, func(c simulated, s *session) {
+		s.expect("SET old 1", "+OK")
+		s.fill(testMemoryLimit)
+		const replace = "EVAL redis.call('del','old');redis.pcall('set','new',1) 0"
+		s.expect(replace, oom, "MULTI", "+OK", replace, "+QUEUED", "EXEC", "-EXECABORT Transaction discarded because of: OOM")
+		s.expect("MGET old new", "*2 $1 1 $-1")
+	})
+}
+
+func TestScriptOfAClientThatHasGoneDoesNotStart(t *testing.T) {
+	simulate(t, 0, func(c simulated) {
+		server, s := c.servers[c.Leader()], c.session(c.Leader())
+		s.expect("SET n 0", "+OK")
+		server.scripts.isRunning = true // as during a long script
+		for _, request := range []string{pack("EVAL", addScript, "1", "n"), pack("MULTI") + pack("EVAL", addScript, "1", "n") + pack("EXEC")} {
+			gone := c.socket(c.Leader())
+			io.WriteString(gone, request)
+			gone.Close()
+		}
+		io.WriteString(s, pack("EVAL", addScript, "1", "n"))
+		time.Sleep(time.Second)
+		server.runScripts()
+		s.receive()
+		s.expect("GET n", "$1 1")
+	})
+}
+
+func TestUnknownCommandOfAScriptIsNamed(t *testing.T) {
+	t.Parallel()
+	connect(t, alone(t, "")).expect("EVAL redis.call('hget') 0", "-ERR Unknown Redis command called from script: 'hget'")
+}
+
 func TestNewLeaderLacksTheScriptButHasItsWrites(t *testing.T) {
 	simulate(t, 0, func(c simulated) {
 		old := c.Leader()

@@ -1,6 +1,10 @@
 package main
 
-import "time"
+import (
+	"errors"
+	"os"
+	"time"
+)
 
 // A pipeline is executed in parts. Without a majority each part would wait for its own timeout, so the
 // input that arrived together with a command that timed out is overdue: it does not wait for a leader again.
@@ -60,6 +64,9 @@ func (d *duplex) readAhead(end time.Time) (earlyBytes int) {
 	for d.backlog.Len() < readAheadBytes {
 		earlyBytes = d.backlog.Len()
 		err := d.backlog.readOnce(d.Conn, bufferSize)
+		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+			d.hasInputEnded.Store(true)
+		}
 		if err != nil || time.Now().After(end) { // a later Read finds a closed connection
 			return earlyBytes
 		}
