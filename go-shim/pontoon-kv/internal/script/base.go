@@ -62,6 +62,7 @@ func xpcall(c call) int {
 	if failure == nil {
 		return c.returns(lua.LTrue) + c.returns(results...)
 	}
+	c.thread.Push(failure) // see invoke
 	if results, failure = c.protect([]lua.LValue{handler, failure}); failure != nil {
 		return c.returns(lua.LFalse, lua.LString("error in error handling"))
 	}
@@ -191,9 +192,12 @@ func (c call) loadChunk(source string) int {
 	}
 	c.charge(tableCost + compiledCost*len(source))
 	firstLine, _, _ := strings.Cut(source, "\n")
-	code, err := compile([]byte(source), fmt.Sprintf(`[string "%.40s"]`, firstLine))
+	code, err := compile([]byte(source), fmt.Sprintf(`[string "%.40s"]`, firstLine), c.timeLeft())
+	if err == errTime || c.isLate() {
+		c.abort(errTime)
+	}
 	if err != nil {
-		return c.returns(lua.LNil, lua.LString(err.Error()))
+		return c.returns(lua.LNil, c.newString([]byte(err.Error())))
 	}
 	return c.returns(c.instantiate(code))
 }

@@ -41,10 +41,11 @@ func (c call) returns(values ...lua.LValue) int {
 // invoke calls a Lua value, and returns its first result.
 func (c call) invoke(function lua.LValue, args ...lua.LValue) lua.LValue {
 	c.step()
+	kept := c.returns(args...) // for a census, because the function may overwrite its parameters
 	c.thread.Push(function)
 	c.thread.Call(c.returns(args...), 1)
 	result := c.thread.Get(-1)
-	c.thread.Pop(1)
+	c.thread.Pop(kept + 1)
 	return result
 }
 

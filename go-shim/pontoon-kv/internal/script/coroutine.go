@@ -10,6 +10,8 @@ import (
 // through the operators of this package.
 type coroutine struct {
 	thread  *lua.LState
+	body    *lua.LFunction
+	pending int // see execution
 	status  string
 	values  []lua.LValue // on their way into or out of it
 	failure lua.LValue   // the error that has ended it, or nil
@@ -36,7 +38,7 @@ func (c call) newCoroutine() *coroutine {
 		c.badArgument(1, "Lua function expected")
 	}
 	c.charge(coroutineCost)
-	co := &coroutine{thread: c.newThread(coroutineCallsMax, coroutineStackMax), status: "suspended"}
+	co := &coroutine{thread: c.newThread(coroutineCallsMax, coroutineStackMax), body: body, status: "suspended"}
 	co.resume, co.stop = iter.Pull(func(suspend func(struct{}) bool) {
 		co.suspend = suspend
 		co.values, co.failure = c.callOn(co.thread, append([]lua.LValue{body}, co.values...))
@@ -61,16 +63,20 @@ func (m *Machine) switchTo(co *coroutine, args []lua.LValue) (results []lua.LVal
 	if co.status != "suspended" {
 		return nil, lua.LString("cannot resume " + co.status + " coroutine")
 	}
-	caller := m.running
+	caller, pending := m.running, m.pending
 	if caller != nil {
 		caller.status = "normal"
 	}
 	m.running, co.status, co.values = co, "running", args
+	m.pending = &co.pending
 	_, hasYielded := co.resume()
+	m.pending = pending
 	m.abortIfFailed()
 	m.running, co.status = caller, "dead"
 	if hasYielded {
 		co.status = "suspended"
+	} else {
+		co.pending = 0 // an error has skipped the returns of its builtins
 	}
 	if caller != nil {
 		caller.status = "running"
@@ -89,7 +95,7 @@ func resume(c call) int {
 
 func wrap(c call) int {
 	co := c.newCoroutine()
-	return c.returns(c.function("wrap", func(c call) int {
+	resumer := c.function("wrap", func(c call) int {
 		results, failure := c.switchTo(co, c.from(1))
 		if failure == nil {
 			return c.returns(results...)
@@ -97,7 +103,8 @@ func wrap(c call) int {
 			return c.fail("%s", message)
 		}
 		return c.raise(failure)
-	}))
+	})
+	return c.returns(holding(resumer, co.thread))
 }
 
 func yield(c call) int {
@@ -107,7 +114,7 @@ func yield(c call) int {
 	}
 	co.values = c.from(1)
 	if !co.suspend(struct{}{}) {
-		c.abort(errEnded)
+		c.raise(lua.LNil) // ends the coroutine, and closes its upvalues, which other functions may still use
 	}
 	return c.returns(co.values...)
 }

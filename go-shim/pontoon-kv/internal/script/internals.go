@@ -52,3 +52,34 @@ func (m *Machine) dropDeletedKeys(t *lua.LTable) {
 	fresh.Metatable, fresh.array = parts.Metatable, parts.array
 	*parts = *fresh
 }
+
+// field returns a private field of the struct that a pointer or an interface refers to. The result can be set.
+func field(object reflect.Value, name string) reflect.Value {
+	for object.Kind() != reflect.Struct {
+		object = object.Elem()
+	}
+	private := object.FieldByName(name)
+	return reflect.NewAt(private.Type(), private.Addr().UnsafePointer()).Elem()
+}
+
+// trimStack returns the values on a thread's stack, and clears what earlier calls have left above them.
+func trimStack(thread *lua.LState) []lua.LValue {
+	calls := field(reflect.ValueOf(thread), "stack")
+	frames := field(calls, "array")
+	frames.Slice(int(field(calls, "sp").Int()), frames.Len()).Clear()
+
+	registers := field(reflect.ValueOf(thread), "reg")
+	values, top := field(registers, "array").Interface().([]lua.LValue), int(field(registers, "top").Int())
+	for i := top; i < len(values); i++ {
+		values[i] = lua.LNil
+	}
+	return values[:top]
+}
+
+// detach clears the references of a closed upvalue to its former thread and to other upvalues.
+func detach(upvalue *lua.Upvalue) {
+	if upvalue.IsClosed() {
+		field(reflect.ValueOf(upvalue), "reg").SetZero()
+		field(reflect.ValueOf(upvalue), "next").SetZero()
+	}
+}

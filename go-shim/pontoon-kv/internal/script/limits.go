@@ -18,7 +18,8 @@ import (
 // The manual states these limits.
 const (
 	timeMax      = time.Second
-	memoryMax    = 64 << 20 // bytes that a script allocates in all, including garbage
+	memoryMax    = 64 << 20 // bytes of a script's values and its garbage
+	heldMax      = 60 << 20 // bytes after the garbage is freed; the difference keeps collections apart
 	replyMax     = 20 << 20 // bytes
 	sourceMax    = 64 << 10 // bytes
 	nestingMax   = 1000     // levels of a reply, of JSON, of the syntax, and of a pattern
@@ -32,24 +33,14 @@ const (
 	coroutineStackMax = 1 << 10
 )
 
-// What a script is charged, in bytes. The amounts follow gopher-lua's data structures.
-const (
-	stringCost    = 16 // beside its length
-	tableCost     = 512
-	elementCost   = 48  // in the array part of a table
-	fieldCost     = 192 // in the hash part
-	closureCost   = 128
-	upvalueCost   = 320 // one number can keep a block of 32 alive
-	coroutineCost = 256 << 10
-	compiledCost  = 64 // for each byte of source
-)
-
 const (
 	// graceTime is the last part of timeMax. It begins only when the script notices that the rest is over, so a short
 	// script does not fail because the whole process has stalled.
 	graceTime = 100 * time.Millisecond
-	// stepsPerReading is how many steps share one reading of the clock. A step may compare two long strings.
+	// stepsPerReading is how many steps share one reading of the clock.
 	stepsPerReading = 16
+	// longString is the length from which one step, such as a comparison, is slow enough for a reading of its own.
+	longString = 1 << 20
 	// arrayMax is the first index that a table keeps in its hash part. gopher-lua fills the array up to a lower one.
 	arrayMax = 1 << 14
 )
@@ -67,7 +58,7 @@ func (e LimitError) Error() string { return "the script exceeds the limit of " +
 
 var (
 	errTime      = LimitError(fmt.Sprintf("%v for its running time", timeMax))
-	errMemory    = LimitError(fmt.Sprintf("%d MiB for the memory that it allocates", memoryMax>>20))
+	errMemory    = LimitError(fmt.Sprintf("%d MiB for the memory that it holds", heldMax>>20))
 	errReply     = LimitError(fmt.Sprintf("%d MiB for its reply", replyMax>>20))
 	errSource    = LimitError(fmt.Sprintf("%d KiB for its source", sourceMax>>10))
 	errNesting   = LimitError(fmt.Sprintf("%d levels for its reply, which may contain itself", nestingMax))
@@ -92,21 +83,22 @@ func (m *Machine) abortIfFailed() {
 	}
 }
 
-// charge precedes an allocation.
-func (m *Machine) charge(bytes int) {
-	if bytes > memoryMax-m.allocated {
-		m.abort(errMemory)
-	}
-	m.allocated += bytes
-}
-
 // step is called for each instruction, and in each loop of a library function.
 func (m *Machine) step() {
 	m.steps++
-	if m.steps%stepsPerReading == 0 && m.isLate() {
+	if (m.hasLongString || m.steps%stepsPerReading == 0) && m.isLate() {
 		m.abort(errTime)
 	}
 }
+
+// chargeString precedes the allocation of a string.
+func (m *Machine) chargeString(length int) {
+	m.noteLength(length)
+	m.charge(stringCost + length)
+}
+
+// noteLength precedes the creation of a string.
+func (m *Machine) noteLength(bytes int) { m.hasLongString = m.hasLongString || bytes >= longString }
 
 func (m *Machine) isLate() bool {
 	if time.Until(m.deadline) > 0 {
@@ -119,6 +111,8 @@ func (m *Machine) isLate() bool {
 	m.deadline = time.Now().Add(graceTime)
 	return false
 }
+
+func (m *Machine) timeLeft() time.Duration { return max(time.Until(m.deadline), 0) + graceTime }
 
 // CheckTime returns a LimitError if the time is over. A Host calls it during a long command.
 func (m *Machine) CheckTime() error {
@@ -151,4 +145,7 @@ func (b *buffer) add(s string) {
 	b.bytes = append(b.bytes, s...)
 }
 
-func (b *buffer) value() lua.LValue { return lua.LString(b.bytes) }
+func (b *buffer) value() lua.LValue {
+	b.machine.noteLength(len(b.bytes))
+	return lua.LString(b.bytes)
+}

@@ -12,6 +12,8 @@ import (
 // echoHost replies to every command with its arguments.
 type echoHost struct{}
 
+func (echoHost) HeldBytes() int { return 0 }
+
 func (echoHost) Call(args [][]byte) (Reply, error) {
 	list := Reply{Kind: '*'}
 	for _, arg := range args {
@@ -43,7 +45,10 @@ func expectUsable(t *testing.T, m *Machine) {
 const megabyte = "local big = string.rep('x', 2^20) "
 
 // heapWatch is a host that records the live heap whenever the script calls it.
-type heapWatch struct{ peak *uint64 }
+type heapWatch struct {
+	echoHost
+	peak *uint64
+}
 
 func liveHeap() uint64 {
 	var stats runtime.MemStats
@@ -75,7 +80,7 @@ func TestChargesCoverTheLiveHeap(t *testing.T) {
 		m, before, peak := NewMachine(), liveHeap(), uint64(0)
 		m.Begin()
 		m.deadline = time.Now().Add(time.Hour)
-		if _, err := m.Run(Request{Program: program, Host: heapWatch{&peak}}); err != errMemory || peak > before+memoryMax*5/4 {
+		if _, err := m.Run(Request{Program: program, Host: heapWatch{peak: &peak}}); err != errMemory || peak > before+memoryMax*5/4 {
 			t.Errorf("%s: %v, with %d MiB on the heap", kept, err, (peak-before)>>20)
 		}
 	}
@@ -194,6 +199,25 @@ func TestLongOrDeepSourcesAreRejected(t *testing.T) {
 		if _, err := NewCache().Load([]byte(source)); err == nil {
 			t.Errorf("%.30s… compiles", source)
 		}
+	}
+}
+
+func TestCompilerDoesNotStartWhatWouldEndTooLate(t *testing.T) {
+	constants := func(count int) (source string) {
+		for i := range count {
+			source += fmt.Sprintf("%c%c%c,", 'A'+i%26, 'A'+i/26%26, 'A'+i/26/26)
+		}
+		return "return {" + source + "}"
+	}
+	if _, err := NewCache().Load([]byte(constants(16_000))); err != errTime {
+		t.Errorf("16,000 constants: %v", err)
+	}
+	m := NewMachine() // whose time is over
+	if _, err := m.Load(NewCache(), []byte(constants(8000))); err != errTime {
+		t.Errorf("8,000 constants without time: %v", err)
+	}
+	if _, err := m.Load(NewCache(), []byte(constants(1000))); err != nil {
+		t.Errorf("1,000 constants in the time of grace: %v", err)
 	}
 }
 

@@ -15,8 +15,7 @@ import (
 // Machine runs one script at a time. Everything that outlives a script is read-only for it.
 type Machine struct {
 	root       *lua.LState // only creates values and threads
-	env        *lua.LTable // the environment of every function; empty, so that each assignment to a global fails
-	globals    *lua.LTable // what env reads: the visible globals, and the operators of rewrite.go
+	env        *lua.LTable // the environment of every function; it has only the operators, so each assignment to a global fails
 	visible    *lua.LTable // _G
 	readOnly   map[*lua.LTable]bool
 	trampoline *lua.LFunction
@@ -36,13 +35,18 @@ type Machine struct {
 type execution struct {
 	host      Host
 	fatal     error // has aborted the script
-	allocated int
 	steps     uint
-	protected int  // threads in use for protected calls
-	isRaising bool // the error in flight is from this package, and not from gopher-lua
-	errorLine int  // of the latest error
-	usesRESP3 bool // after redis.setresp(3)
+	protected []*lua.LState // the threads of the protected calls in progress
+	isRaising bool          // the error in flight is from this package, and not from gopher-lua
+	errorLine int           // of the latest error
+	usesRESP3 bool          // after redis.setresp(3)
 	random    uint64
+
+	allocated     int  // bytes that were held at the latest census, and all charges since
+	pending       *int // the charges of the builtins in progress: mainPending, or those of the running coroutine
+	mainPending   int
+	hasCollected  bool
+	hasLongString bool
 
 	sparse     map[*lua.LTable]bool // an assignment has left a gap in their arrays
 	coroutines map[*lua.LState]*coroutine
@@ -70,7 +74,7 @@ func NewMachine() *Machine {
 		thread.Call(thread.GetTop()-1, lua.MultRet)
 		return thread.GetTop()
 	})
-	m.visible, m.globals = m.library(baseLibrary()), m.library(operators())
+	m.visible = m.library(baseLibrary())
 	text := m.library(stringLibrary)
 	for name, value := range map[string]lua.LValue{
 		"_G": m.visible, "_VERSION": lua.LString("Lua 5.1"), "string": text, "table": m.library(tableLibrary), "math": m.mathLibrary(),
@@ -78,12 +82,10 @@ func NewMachine() *Machine {
 	} {
 		m.visible.RawSetString(name, value)
 	}
-	m.visible.ForEach(m.globals.RawSet)
 	m.visible.Metatable = m.library(map[string]builtin{"__index": missingGlobal})
-	m.globals.Metatable = m.visible.Metatable
 	access := m.library(map[string]builtin{"__newindex": func(c call) int { return c.fail(readOnlyMessage) }})
-	access.RawSetString("__index", m.globals)
-	m.env = m.root.NewTable()
+	access.RawSetString("__index", m.visible)
+	m.env = m.library(operators())
 	m.env.Metatable = access
 	ofStrings := m.library(stringArithmetic())
 	ofStrings.RawSetString("__index", text)
@@ -106,7 +108,22 @@ func (m *Machine) library(functions map[string]builtin) *lua.LTable {
 }
 
 func (m *Machine) function(name string, f builtin) *lua.LFunction {
-	return m.root.NewFunction(func(thread *lua.LState) int { return f(call{m, thread, name}) })
+	return m.root.NewFunction(func(thread *lua.LState) int {
+		before := *m.pending
+		results := f(call{m, thread, name})
+		*m.pending = before
+		return results
+	})
+}
+
+// holding shows a census the values that a builtin refers to.
+func holding(f *lua.LFunction, values ...lua.LValue) *lua.LFunction {
+	for _, value := range values {
+		upvalue := &lua.Upvalue{}
+		upvalue.SetValue(value)
+		f.Upvalues = append(f.Upvalues, upvalue)
+	}
+	return f
 }
 
 // Begin precedes a script, or a transaction, whose scripts share the limits of the time and the reply.
@@ -120,6 +137,7 @@ func (m *Machine) Begin() {
 // error instead, that is a LimitError or from the Host, and the caller must discard the script's writes.
 func (m *Machine) Run(r Request) (encoded []byte, err error) {
 	m.execution = execution{host: r.Host, random: rand.Uint64()}
+	m.pending = &m.mainPending
 	defer func() {
 		if caught := recover(); caught != nil && m.fatal == nil {
 			m.fatal = crash(caught)
@@ -129,8 +147,10 @@ func (m *Machine) Run(r Request) (encoded []byte, err error) {
 	if m.isLate() {
 		m.abort(errTime)
 	}
-	m.setGlobal("KEYS", m.listOf(r.Keys))
-	m.setGlobal("ARGV", m.listOf(r.Args))
+	keys, args := m.listOf(r.Keys), m.listOf(r.Args)
+	m.visible.RawSetString("KEYS", keys)
+	m.visible.RawSetString("ARGV", args)
+	m.mainPending = 0
 	results, failure := m.protect([]lua.LValue{m.instantiate(r.Program.code)})
 	e := encoder{Machine: m, isRESP3: r.RESP3}
 	if failure != nil {
@@ -160,19 +180,15 @@ func (m *Machine) finish() error {
 	for _, co := range m.coroutines {
 		co.stop()
 	}
-	m.setGlobal("KEYS", lua.LFalse)
-	m.setGlobal("ARGV", lua.LFalse)
+	m.visible.RawSetString("KEYS", lua.LFalse)
+	m.visible.RawSetString("ARGV", lua.LFalse)
 	// A thread's stack can still refer to the script's values, and an aborted thread has open upvalues.
-	if err != nil || m.allocated > 1<<20 || len(m.idle) > 3 {
+	isLarge := m.hasCollected || m.allocated > 1<<20
+	if err != nil || isLarge || len(m.idle) > 3 {
 		m.idle = nil
 	}
 	m.execution = execution{}
 	return err
-}
-
-func (m *Machine) setGlobal(name string, value lua.LValue) {
-	m.globals.RawSetString(name, value)
-	m.visible.RawSetString(name, value)
 }
 
 func (m *Machine) listOf(words [][]byte) *lua.LTable {
@@ -198,7 +214,7 @@ func (m *Machine) newThread(calls, values int) *lua.LState {
 // protect calls values[0] with the other values. The failure is nil, and not Lua's nil, if the call succeeds.
 // Each such call has its own thread, because an error makes gopher-lua close the upvalues of all frames of a thread.
 func (m *Machine) protect(values []lua.LValue) (results []lua.LValue, failure lua.LValue) {
-	if m.protected > protectedMax { // the script itself is the first
+	if len(m.protected) > protectedMax { // the script itself is the first
 		m.abort(errProtected)
 	}
 	if len(m.idle) == 0 {
@@ -206,10 +222,10 @@ func (m *Machine) protect(values []lua.LValue) (results []lua.LValue, failure lu
 	}
 	thread := m.idle[len(m.idle)-1]
 	m.idle = m.idle[:len(m.idle)-1]
-	m.protected++
+	m.protected = append(m.protected, thread)
 	results, failure = m.callOn(thread, values)
 	m.abortIfFailed()
-	m.protected--
+	m.protected = m.protected[:len(m.protected)-1]
 	m.idle = append(m.idle, thread)
 	return results, failure
 }
@@ -253,13 +269,14 @@ func thrown(value lua.LValue) *lua.ApiError {
 // throw receives every error of a thread.
 func (m *Machine) throw(thread *lua.LState) {
 	value := thread.Get(-1)
+	isRaising := m.isRaising
+	m.isRaising = false
 	if message, ok := value.(lua.LString); ok {
-		m.charge(stringCost + len(message))
-		if !m.isRaising {
+		m.chargeString(len(message))
+		if !isRaising {
 			value = lua.LString(m.reword(string(message)))
 		}
 	}
-	m.isRaising = false
 	for level := range 3 {
 		if _, line := position(thread, level); line > 0 {
 			m.errorLine = line

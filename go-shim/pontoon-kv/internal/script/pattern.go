@@ -273,7 +273,7 @@ func isInClass(b, name byte) bool {
 // captured returns a capture. The first is the whole match if the pattern has none.
 func (m *matcher) captured(n, start, end int) lua.LValue {
 	if n == 0 && len(m.captures) == 0 {
-		return lua.LString(m.subject[start:end])
+		return m.substringValue(m.subject[start:end])
 	} else if n >= len(m.captures) {
 		m.fail("invalid capture index")
 	}
@@ -284,7 +284,7 @@ func (m *matcher) captured(n, start, end int) lua.LValue {
 	case positionCapture:
 		return lua.LNumber(c.start + 1)
 	}
-	return lua.LString(m.subject[c.start : c.start+c.length])
+	return m.substringValue(m.subject[c.start : c.start+c.length])
 }
 
 func (m *matcher) allCaptured(start, end int) []lua.LValue {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 	lua "github.com/yuin/gopher-lua"
@@ -79,7 +80,8 @@ type problem string
 
 func (p problem) Error() string { return string(p) }
 
-func compile(source []byte, name string) (code *lua.FunctionProto, err error) {
+// compile cannot be interrupted, so it returns errTime instead of starting what would not end in time.
+func compile(source []byte, name string, timeLeft time.Duration) (code *lua.FunctionProto, err error) {
 	defer func() { // a fault of the compiler must not end the server
 		if caught := recover(); caught != nil {
 			err = fmt.Errorf("%s: the Lua compiler has failed: %v", name, caught)
@@ -95,8 +97,11 @@ func compile(source []byte, name string) (code *lua.FunctionProto, err error) {
 	} else if err != nil {
 		return nil, err
 	}
-	if chunk, err = rewrite(chunk); err != nil {
+	chunk, compileTime, err := rewrite(chunk)
+	if err != nil {
 		return nil, fmt.Errorf("%s:%w", name, err)
+	} else if compileTime > timeLeft {
+		return nil, errTime
 	}
 	if code, err = lua.Compile(chunk, name); err != nil {
 		return nil, err
@@ -130,7 +135,14 @@ func NewCache() *Cache {
 }
 
 // Load compiles a script and adds it, unless the cache has it. The compiler can take tens of MiB.
-func (c *Cache) Load(source []byte) (*Program, error) {
+func (c *Cache) Load(source []byte) (*Program, error) { return c.load(source, timeMax) }
+
+// Load is Cache.Load within the time that is left since Begin.
+func (m *Machine) Load(c *Cache, source []byte) (*Program, error) {
+	return c.load(source, m.timeLeft())
+}
+
+func (c *Cache) load(source []byte, timeLeft time.Duration) (*Program, error) {
 	if len(source) > sourceMax {
 		return nil, errSource
 	}
@@ -143,7 +155,9 @@ func (c *Cache) Load(source []byte) (*Program, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.code, err = compile(body, chunkName); err != nil {
+	if p.code, err = compile(body, chunkName, timeLeft); err == errTime {
+		return nil, err
+	} else if err != nil {
 		return nil, problem("Error compiling script (new function): " + err.Error())
 	}
 	c.add(p)

@@ -10,6 +10,8 @@ import (
 type Host interface {
 	// Call may keep its arguments. An error aborts the script, and Run returns it.
 	Call(args [][]byte) (Reply, error)
+	// HeldBytes returns the memory that the script's commands keep, which counts as the script's.
+	HeldBytes() int
 }
 
 // Reply is the reply to a command of a script.

@@ -37,6 +37,12 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 	switch e := e.(type) {
 	case *ast.NilExpr:
 		return r.name(nilName)
+	case *ast.IdentExpr:
+		if !r.isLocal(e) {
+			r.noteConstant(e.Value)
+		}
+	case *ast.StringExpr:
+		r.noteConstant(strconv.Quote(e.Value))
 	case *ast.NumberExpr: // the compiler would read 010 as 8
 		x, length := readNumber(e.Value, 10)
 		if length < len(e.Value) {
@@ -46,6 +52,7 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 	case *ast.AttrGetExpr:
 		e.Object, e.Key = r.single(e.Object), r.single(e.Key)
 	case *ast.FuncCallExpr:
+		r.noteConstant(e.Method)
 		e.Func, e.Receiver, e.Args = r.single(e.Func), r.single(e.Receiver), r.list(e.Args)
 	case *ast.LogicalOpExpr:
 		e.Lhs, e.Rhs = r.single(e.Lhs), r.single(e.Rhs)
@@ -72,10 +79,10 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 		if r.functions > functionsMax {
 			r.fail(fmt.Sprintf("a script has more than %d functions", functionsMax))
 		}
-		outer := r.locals
-		r.locals = nil
+		outer := r.function
+		r.function = function{constants: map[string]int{}}
 		e.Stmts = r.block(e.Stmts, e.ParList.Names...)
-		r.locals = outer
+		r.function = outer
 		return r.operator(opClosure, e)
 	}
 	return e
@@ -106,7 +113,9 @@ func (r *rewriter) arithmetic(e *ast.ArithmeticOpExpr) ast.Expr {
 }
 
 func (r *rewriter) number(x float64) ast.Expr {
-	return at(r, &ast.NumberExpr{Value: strconv.FormatFloat(x, 'e', -1, 64)})
+	text := strconv.FormatFloat(x, 'e', -1, 64)
+	r.noteConstant(text)
+	return at(r, &ast.NumberExpr{Value: text})
 }
 
 // literal returns the value of a rewritten expression that is a number, or 0.

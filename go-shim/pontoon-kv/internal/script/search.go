@@ -21,7 +21,10 @@ func find(c call) int {
 	if end == noMatch {
 		return c.returns(lua.LNil)
 	}
-	captures := m.allCaptured(start, end)[:len(m.captures)]
+	var captures []lua.LValue
+	if len(m.captures) > 0 {
+		captures = m.allCaptured(start, end)
+	}
 	return c.returns(lua.LNumber(start+1), lua.LNumber(end)) + c.returns(captures...)
 }
 
@@ -53,16 +56,17 @@ func match(c call) int {
 
 func gmatch(c call) int {
 	c.charge(tableCost)
-	m, from := c.newMatcher(), 0
-	return c.returns(c.function("gmatch", func(c call) int {
-		m.call = c
+	subject, pattern, from := c.text(1), beforeZero(c.text(2)), 0
+	iterator := c.function("gmatch", func(c call) int {
+		m := &matcher{call: c, subject: subject, pattern: pattern}
 		start, end := m.search(from)
 		if end == noMatch {
 			return 0
 		}
 		from = max(end, start+1)
 		return c.returns(m.allCaptured(start, end)...)
-	}))
+	})
+	return c.returns(holding(iterator, c.arg(1), c.arg(2)))
 }
 
 func gsub(c call) int {
@@ -93,6 +97,7 @@ func gsub(c call) int {
 
 func (m *matcher) addReplacement(to *buffer, start, end int) {
 	var value lua.LValue
+	pending := *m.pending
 	switch with := m.arg(3).(type) {
 	case *lua.LFunction:
 		value = m.invoke(with, m.allCaptured(start, end)...)
@@ -102,6 +107,7 @@ func (m *matcher) addReplacement(to *buffer, start, end int) {
 		m.addTemplate(to, m.text(3), start, end)
 		return
 	}
+	*m.pending = pending // the captures are garbage
 	text, ok := toText(value)
 	if lua.LVIsFalse(value) {
 		text = m.subject[start:end]
@@ -124,7 +130,10 @@ func (m *matcher) addTemplate(to *buffer, template string, start, end int) {
 		case rest[0] == '0':
 			to.add(m.subject[start:end])
 		case isDigit(rest[0]):
-			to.add(describe(m.captured(int(rest[0]-'1'), start, end)))
+			pending := *m.pending
+			text := describe(m.captured(int(rest[0]-'1'), start, end))
+			*m.pending = pending // the capture is garbage
+			to.add(text)
 		default:
 			to.add(rest[:1])
 		}
