@@ -85,13 +85,16 @@ func TestLibrariesStayExactThroughFailovers(t *testing.T) {
 	}
 	python := []string{"env", "PYTHONPATH=" + filepath.Join(dir, "py"), "python3", "-B", "testdata/clients/library.py"}
 	node := []string{"node", filepath.Join(dir, "library.mjs")}
+	golang := []string{filepath.Join(dir, "libraries")}
 	libraries := []*library{
 		{name: "django-redis", isCounter: true, program: python},
 		{name: "limits", isCounter: true, program: python},
 		{name: "redis-py", program: python},
 		{name: "rate-limiter-flexible", isCounter: true, program: node},
 		{name: "redlock", program: node},
-		{name: "redsync", program: []string{filepath.Join(dir, "redsync")}},
+		{name: "redsync", program: golang},
+		{name: "redislock", program: golang},
+		{name: "throttled", isCounter: true, program: golang},
 	}
 	c := newCluster(t, 3)
 	b := newBalancer(c, "")
@@ -121,6 +124,11 @@ func TestLibrariesStayExactThroughFailovers(t *testing.T) {
 		c.catchUp(old)
 	}
 	for _, l := range libraries {
+		l.command.Process.Kill()
+		l.command.Wait()
+		if strings.Contains(strings.ToLower(l.log.String()), "err unknown") {
+			t.Errorf("%s needs a command that is missing", l.name)
+		}
 		spans := l.sortedSpans()
 		for i := 1; i < len(spans); i++ {
 			if spans[i].first <= spans[i-1].last {

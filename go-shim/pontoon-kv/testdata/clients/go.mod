@@ -3,8 +3,10 @@ module clients
 go 1.26.0
 
 require (
+	github.com/bsm/redislock v0.10.0
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/redis/go-redis/v9 v9.24.1
+	github.com/throttled/throttled/v2 v2.15.1
 )
 
 require (
