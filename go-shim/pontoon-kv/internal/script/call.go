@@ -58,6 +58,16 @@ func (c call) raise(value lua.LValue) int {
 
 // where returns the prefix of an error message for a level of the call stack.
 func (c call) where(level int) string {
+	for above := 1; above <= min(level, callsMax); above++ {
+		frame, ok := c.thread.GetStack(above)
+		if !ok {
+			break
+		}
+		if f, _ := c.thread.GetInfo("f", frame, lua.LNil); c.isOperator[f] { // in Lua, an operator is not a call
+			level++
+		}
+		c.step()
+	}
 	if chunk, line := position(c.thread, level); line > 0 {
 		return fmt.Sprintf("%s:%d: ", chunk, line)
 	}

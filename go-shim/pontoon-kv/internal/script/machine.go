@@ -18,6 +18,7 @@ type Machine struct {
 	env        *lua.LTable // the environment of every function; it has only the operators, so each assignment to a global fails
 	visible    *lua.LTable // _G
 	readOnly   map[*lua.LTable]bool
+	isOperator map[lua.LValue]bool
 	trampoline *lua.LFunction
 	nextIndex  *lua.LFunction
 	null       *lua.LUserData // cjson.null
@@ -87,6 +88,8 @@ func NewMachine() *Machine {
 	access.RawSetString("__index", m.visible)
 	m.env = m.library(operators())
 	m.env.Metatable = access
+	m.isOperator = map[lua.LValue]bool{}
+	m.env.ForEach(func(_, f lua.LValue) { m.isOperator[f] = true })
 	ofStrings := m.library(stringArithmetic())
 	ofStrings.RawSetString("__index", text)
 	m.root.SetMetatable(lua.LString(""), ofStrings)

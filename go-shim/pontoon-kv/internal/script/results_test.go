@@ -24,7 +24,9 @@ func TestResultsAreThoseOfLua(t *testing.T) {
 		"return math.log10(1e15) == 15, math.log(5e-324), math.modf(1/0)":    "true -744.44007192138 inf 0",
 		"return pcall(next, {a = 1, b = 2}, 'c')":                            "false invalid key to 'next'",
 		"local x = tonumber('0') return -x, x * -1, x / -2, -x - x, -x + -x": "-0 -0 -0 -0 -0",
-		"return -0, 1 / 0":                                                   "-0 -inf",
+		"return -0, 1 / 0": "-0 -inf",
+		"local t = setmetatable({}, {__mul = function() error('x', 2) end}) return pcall(function() return t * t end)": "false user_script:2: x",
+
 		"return select(2^32 + 2, 'a', 'b')":                                  "b",
 		"return ({" + strings.Repeat("1, ", 50) + "[1] = 2})[1]":             "2",
 		changesN + "t[n] = f() return t[1], t[2]":                            "nil 5",
