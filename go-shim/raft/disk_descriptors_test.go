@@ -143,9 +143,30 @@ func TestNodeStopsWhileItWaitsForADescriptor(t *testing.T) {
 	}
 }
 
+func TestWrappedGroupWaitsForADescriptor(t *testing.T) {
+	wrapped := func(g countingGroup) raft.Storage { return struct{ raft.Storage }{g} }
+	withPausedLog(t, wrapped, func(c *pausedLog) {
+		if health := c.Nodes[1].Health(); !namesShortage(health) || c.Nodes[1].Err() != nil {
+			c.Errorf("Health returns %v, and Err %v", health, c.Nodes[1].Err())
+		}
+		if err := c.Nodes[1].Close(); err != nil {
+			c.Errorf("Close: %v", err)
+		}
+		c.checkStored(1)
+	})
+}
+
+// ownChanges builds its own changes, so its Group knows of no node.
+type ownChanges struct{ raft.Storage }
+
+func (s ownChanges) Save(c *raft.Change) error {
+	return s.Storage.Save(&raft.Change{Term: c.Term, HasVote: c.HasVote, VotedFor: c.VotedFor, Snapshot: c.Snapshot,
+		EntriesFrom: c.EntriesFrom, Entries: c.Entries, CommitIndex: c.CommitIndex})
+}
+
 // The node cannot know what such a storage has done before it failed.
 func TestAnotherStorageIsNotRetried(t *testing.T) {
-	opaque := func(g countingGroup) raft.Storage { return struct{ raft.Storage }{g} }
+	opaque := func(g countingGroup) raft.Storage { return ownChanges{g} }
 	withPausedLog(t, opaque, func(c *pausedLog) {
 		if err := <-c.result; !errors.Is(err, raft.ErrStorage) || c.failures.Load() != 1 {
 			c.Errorf("%d calls of Save have failed, and Propose returns %v", c.failures.Load(), err)

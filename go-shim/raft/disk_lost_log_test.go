@@ -25,12 +25,22 @@ type nodeSetup struct {
 	fsm            string // the interface that the state machine implements
 	hasSnapshotDir bool
 	embedsStorage  bool // the node then keeps its whole log in memory
+	wrapsStorage   bool // it also cannot tell that the storage is a Group
 	config         raft.Config
 }
+
+// checkedWrapper has all exported methods of a Group without embedding it.
+type checkedWrapper struct {
+	raft.Storage
+	group *storage.Group
+}
+
+func (w checkedWrapper) CheckFiles() error { return w.group.CheckFiles() }
 
 func nodeSetups() map[string]nodeSetup {
 	setups := map[string]nodeSetup{
 		"fixed voters":                     {fsm: "FSM", config: raft.Config{Voters: []uint64{1, 2, 3}}},
+		"wrapped storage":                  {fsm: "FSM", wrapsStorage: true},
 		"embedded storage":                 {fsm: "FSM", embedsStorage: true},
 		"embedded storage and SnapshotDir": {fsm: "DurableFSM", hasSnapshotDir: true, embedsStorage: true},
 	}
@@ -124,6 +134,9 @@ func (s nodeSetup) start(servers *rafttest.Cluster) *bulk {
 		log := c.log(id)
 		if s.embedsStorage {
 			log = struct{ *storage.Group }{log.(*storage.Group)}
+		}
+		if s.wrapsStorage {
+			log = checkedWrapper{log, log.(*storage.Group)}
 		}
 		var transport raft.Transport = c.Network.Endpoint(id) // it has no addresses
 		if len(config.Voters) == 0 {

@@ -1,6 +1,9 @@
 package raft
 
-import "pontoon.dev/go-shim/internal/core"
+import (
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/storageinfo"
+)
 
 // Storage holds a server's persistent state, which must survive a crash. Package storage has an
 // implementation on disk and one in memory.
@@ -32,7 +35,8 @@ type Storage interface {
 	//      Entries. There may be none to append.
 	//
 	// An error stops the node. The node does not retry, because after a failed write it is unknown
-	// what is durable.
+	// what is durable. The exception is the error of a wrapped storage.Group that has written nothing,
+	// because its files are missing.
 	Save(change *Change) error
 }
 
@@ -60,6 +64,9 @@ type Stored struct {
 }
 
 // Change is the update that one Save makes durable.
+//
+// A Storage that wraps a storage.Group should pass on the Change, or a copy made by assignment. An
+// unexported field lets the Group tell two nodes apart, and wait for missing files.
 type Change struct {
 	// Term is the server's current term. If the HasVote field is true, the server has voted in that
 	// term, for the server in the VotedFor field. Every Change sets all three fields, even if they
@@ -83,7 +90,11 @@ type Change struct {
 	// state in these two fields, and the Entries field is empty. WholeSnapshot is the snapshot's
 	// data, and WholeState encodes everything else.
 	WholeState, WholeSnapshot []byte
+
+	origin
 }
+
+type origin = storageinfo.Origin
 
 // StoredSnapshot is a snapshot as a Storage holds it. It covers the log up to Index, which is 0 if
 // there is no snapshot. The Data field encodes the state machine's state, and the Members field

@@ -1,11 +1,14 @@
 package raft
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync/atomic"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/descriptors"
 	"pontoon.dev/go-shim/internal/storageinfo"
 )
 
@@ -14,10 +17,38 @@ type describedStorage struct {
 	Storage
 	storageinfo.Info
 	hasLostFiles atomic.Bool // the latest call of CheckFiles failed
+
+	writer storageinfo.Writer
+	given  Change // the argument of the latest Save; its memory is reused
 }
 
 func describeStorage(storage Storage) *describedStorage {
 	return &describedStorage{Storage: storage, Info: storageinfo.Of(storage)}
+}
+
+// Save saves a change as the storage's Writer, which lets a storage.Group wait for its files or for a descriptor.
+// A wrapper that builds its own Change hides the Writer. Without its files the Group then fails, and Save tries
+// again, because a stopped node could not be rescued.
+func (s *describedStorage) Save(change *Change) (err error) {
+	_ = s.writer.Waiter.Retry(context.Background(), func() error {
+		err = s.saveCopy(change)
+		if errors.Is(err, descriptors.ErrDisplaced) {
+			return err
+		}
+		return nil // any other error may follow a partial write
+	})
+	return err
+}
+
+// saveCopy keeps the change intact for another attempt, because a wrapper may replace its fields and entries.
+func (s *describedStorage) saveCopy(change *Change) error {
+	entries := append(s.given.Entries[:0], change.Entries...)
+	s.given = *change
+	s.given.Entries, s.given.origin = entries, s.writer.BeginSave()
+	defer s.writer.EndSave()
+	err := s.Storage.Save(&s.given)
+	s.given = Change{Entries: entries} // the wrapper's own slice must not be reused
+	return err
 }
 
 // acquire takes the storage's lock, or fails if a node runs on the storage.
@@ -40,6 +71,7 @@ func (r *replica) finishWithStorage() {
 // loadOutline returns the content of the storage. If the log stays on disk, each run of committed commands
 // is one entry, with the index of the last. Unlike with Load, an entry's position then does not give its index.
 func (s *describedStorage) loadOutline() (stored Stored, err error) {
+	s.writer.LoadBegan = storageinfo.Now()
 	if s.Log == nil {
 		stored, err = s.Load()
 	} else {
@@ -47,6 +79,7 @@ func (s *describedStorage) loadOutline() (stored Stored, err error) {
 		outline, err = s.Log.Outline()
 		stored = storedOf(&outline)
 	}
+	s.writer.LoadEnded = storageinfo.Now()
 	if err != nil {
 		return Stored{}, fmt.Errorf("raft: loading from storage: %w", err)
 	}
