@@ -21,7 +21,7 @@ use crate::rules;
 pub(super) struct History {
     /// The highest commit index since the store was opened. A change need not repeat it.
     committed: Index,
-    /// The log's last entry, if a save has written it.
+    /// The log's last entry. It is unknown after a change that only truncates the log.
     last_entry: Option<LastEntry>,
 }
 
@@ -39,6 +39,15 @@ const ADVICE: &str = "load and save each node with the same group number, give e
                       the state again for each new node";
 
 impl<F: Folder> Store<F> {
+    /// Reads each log's last entry while the store is opened, so that later corruption does not hide it from the checks.
+    pub(super) fn note_last_entries(&mut self) {
+        let catalog = self.locator.catalog();
+        for (id, group) in &catalog.groups {
+            let last_entry = self.read_last_entry(*id, group).ok();
+            self.histories.entry(*id).or_default().last_entry = last_entry;
+        }
+    }
+
     pub(super) fn check(&self, batch: &mut Batch) -> Result<(), Error> {
         batch.finish_checked()?;
         let mut groups: Vec<u64> = batch.changes().map(|(part, ..)| part.group).collect();
@@ -64,7 +73,8 @@ impl<F: Folder> Store<F> {
     fn conflict(&self, group: &Group, part: &Part, follows: Option<LogEnd>) -> Result<Option<String>, Error> {
         let id = part.group;
         if let Some(end) = follows
-            && !rules::knows_log(end, self.log_ends(id, group)?)
+            && let Some(stored) = self.log_ends(id, group)
+            && !rules::knows_log(end, stored)
         {
             let last = group.last_index();
             return Ok(Some(format!(
@@ -82,14 +92,16 @@ impl<F: Folder> Store<F> {
     }
 
     /// Where a server's log can end. That is before the stored log's last entry, if that is a placeholder.
-    fn log_ends(&self, id: u64, group: &Group) -> Result<[LogEnd; 2], Error> {
+    ///
+    /// It is `None` if that entry is unknown and unreadable. The snapshot that replaces it must not fail for that.
+    fn log_ends(&self, id: u64, group: &Group) -> Option<[LogEnd; 2]> {
         let index = group.last_index();
         let known = self.histories.get(&id).and_then(|history| history.last_entry);
         let last = match known.filter(|_| index > group.base()) {
             Some(last) => last,
-            None => self.read_last_entry(id, group)?,
+            None => self.read_last_entry(id, group).ok()?,
         };
-        Ok([index, index - Index::from(last.may_be_placeholder)].map(|index| LogEnd::new(index, last.term)))
+        Some([index, index - Index::from(last.may_be_placeholder)].map(|index| LogEnd::new(index, last.term)))
     }
 
     fn read_last_entry(&self, id: u64, group: &Group) -> Result<LastEntry, Error> {

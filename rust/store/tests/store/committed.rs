@@ -1,8 +1,8 @@
 //! No save replaces a committed entry, and no correct server is rejected for that.
 
-use pontoon_core::{Apply, Change, Config, Entry, Payload, Persist, Raft, Restored, Role, Standing};
+use pontoon_core::{Apply, Change, Config, Entry, LogEnd, Payload, Persist, Raft, Restored, Role, Standing};
 use pontoon_store::simulated::Disk;
-use pontoon_store::{Batch, Error, Store};
+use pontoon_store::{Batch, Error, File, Folder, Store};
 
 use crate::kit::*;
 
@@ -152,6 +152,53 @@ fn a_server_may_repeat_saves_outlive_its_store_and_begin_a_dropped_group() {
         }
         (1..=3).for_each(|group| store.drop_group(group).unwrap());
     }
+}
+
+/// Corrupts the first entry that has this command.
+fn corrupt(disk: &Disk, command: &str) {
+    let find = |bytes: &[u8]| bytes.windows(command.len()).position(|at| at == command.as_bytes());
+    let mut files = disk.content().into_iter();
+    let (name, offset) = files.find_map(|(name, bytes)| Some((name, find(&bytes)?))).unwrap();
+    let file = disk.open(&name).unwrap();
+    file.write_at(offset as u64, b"?").and_then(|()| file.sync()).unwrap();
+}
+
+#[test]
+fn a_snapshot_replaces_a_corrupt_last_entry_from_before_the_open() {
+    let disk = Disk::default();
+    let mut store = open(&disk).unwrap();
+    let mut cluster = Cluster::start(load(&store, 1));
+    cluster.write(&mut store, "first").unwrap();
+    let outdated = load(&store, 1);
+    cluster.write(&mut store, &"corrupted".repeat(8000)).unwrap(); // too long to share an extent
+    store = open(&disk).unwrap();
+    load(&store, 1);
+    corrupt(&disk, "corrupted");
+    store.load(1).unwrap_err();
+    assert_rejected(Cluster::start(outdated).run(&mut store, 5000), "another log");
+    cluster.compact(&mut store);
+    for _ in 0..4 {
+        let _ = store.retire_corrupt_files(); // each call makes one copy
+    }
+    store.retire_corrupt_files().unwrap();
+    drop(store);
+    let mut store = open(&disk).unwrap();
+    Cluster::start(load(&store, 1)).write(&mut store, "next").unwrap();
+}
+
+#[test]
+fn a_snapshot_replaces_a_corrupt_entry_that_a_truncation_has_made_the_last() {
+    let disk = Disk::default();
+    let mut store = open(&disk).unwrap();
+    let log = vec![entry(1, "corrupted".into()), entry(1, vec![])];
+    try_save(&mut store, 1, &entries(1, 1, log)).unwrap();
+    try_save(&mut store, 1, &entries(1, 2, vec![])).unwrap();
+    corrupt(&disk, "corrupted");
+    let compaction = Persist {
+        follows: Some(LogEnd::new(1, 1)),
+        ..snapshot(1, 1, vec![])
+    };
+    try_save(&mut store, 1, &compaction).unwrap();
 }
 
 #[test]
