@@ -59,6 +59,10 @@ impl<T> Slab<T> {
         slot.value.as_ref()
     }
 
+    pub(crate) fn values(&self) -> impl Iterator<Item = &Arc<T>> {
+        self.slots.iter().filter_map(|slot| slot.value.as_ref())
+    }
+
     pub(crate) fn remove(&mut self, handle: u64) -> Option<Arc<T>> {
         self.get(handle)?;
         let position = handle as u32;

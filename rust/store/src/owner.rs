@@ -111,11 +111,21 @@ impl Owner {
         }
     }
 
+    fn slots(&self) -> impl Iterator<Item = &Arc<Slot>> {
+        let blocks = iter::successors(Some(&*self.descriptors), |block| block.next.get().map(Box::as_ref));
+        blocks.flat_map(|block| &block.slots)
+    }
+
+    /// Whether a descriptor is in the list.
+    #[must_use]
+    pub fn has_descriptor(&self, number: RawFd) -> bool {
+        self.slots().any(|slot| slot.number.load(SeqCst) == number)
+    }
+
     /// Empties the list, and returns each descriptor with the device and the inode of its file. A child can close
     /// them if it never drops the store, which another thread may have left in any state.
     pub fn take_descriptors(&self) -> impl Iterator<Item = (RawFd, (u64, u64))> {
-        let blocks = iter::successors(Some(&*self.descriptors), |block| block.next.get().map(Box::as_ref));
-        blocks.flat_map(|block| &block.slots).filter_map(|slot| {
+        self.slots().filter_map(|slot| {
             let number = slot.number.swap(RESERVED, SeqCst);
             (number >= 0).then(|| (number, (slot.device.load(SeqCst), slot.inode.load(SeqCst))))
         })

@@ -44,12 +44,18 @@ extern "C" fn after_fork() {
     drop(HELD.take().map(ManuallyDrop::into_inner));
 }
 
-/// Closes a child's copies of a store's descriptors. It skips a number that has come to mean another file.
+/// Closes a child's copies of a store's descriptors. It skips a number that has come to mean another file, or
+/// that belongs to a store which the child has opened itself.
 ///
 /// # Safety
 /// This process never uses or drops the store afterwards.
 pub(super) unsafe fn close_descriptors(owner: &Owner) {
+    let mut own: Vec<Owner> = stores().values().map(|shared| shared.owner.clone()).collect();
+    own.retain(|owner| owner.check().is_ok());
     for (number, id) in owner.take_descriptors() {
+        if own.iter().any(|owner| owner.has_descriptor(number)) {
+            continue;
+        }
         // SAFETY: the descriptor is only examined, unless it is the store's, which the caller gives up.
         let file = ManuallyDrop::new(unsafe { File::from_raw_fd(number) });
         if file.metadata().is_ok_and(|found| (found.dev(), found.ino()) == id) {
