@@ -77,7 +77,7 @@ pub struct Config {
     ///
     /// A running cluster can get identities one server at a time. A server cannot drop its identity.
     pub without_identity: bool,
-    /// For a simulation that must be repeatable: the random number that distinguishes this start of the server
+    /// For a simulation that must be repeatable: a number that distinguishes this start of the server
     /// from all its others. It becomes the ID of a new storage, and separates the replies to reads from those
     /// before a restart. With `None`, each [`Raft::restore`](crate::Raft::restore) gets one from the operating system.
     pub incarnation: Option<u64>,

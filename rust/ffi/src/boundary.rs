@@ -67,3 +67,14 @@ pub(crate) fn with_cell(handle: PontoonNode, f: impl FnOnce(&Cell) -> Result<(),
 pub(crate) fn with_node(handle: PontoonNode, f: impl FnOnce(&mut Node) -> Result<(), Failure>) -> PontoonStatus {
     with_cell(handle, |cell| cell.enter(Allow::Live, f))
 }
+
+/// Like [`with_node`], for a call that can lead to a write or a message.
+pub(crate) fn with_running_node(
+    handle: PontoonNode,
+    f: impl FnOnce(&mut Node) -> Result<(), Failure>,
+) -> PontoonStatus {
+    with_node(handle, |node| {
+        node.check_may_run()?;
+        f(node)
+    })
+}

@@ -15,7 +15,7 @@ use history::Counts;
 mod current {
     use {pontoon_core as raft, pontoon_testhost as testhost};
     pub mod host;
-    const ENABLE_CHANGE_DECISIONS: fn(&mut raft::Raft) = raft::Raft::enable_change_decisions;
+    const ENABLE_CHANGE_DECISIONS: fn(&mut raft::Raft) = |raft| raft.enable_change_decisions().unwrap();
     const DECIDE_CHANGE: fn(&mut raft::Raft, u64, bool) -> Option<&raft::Membership> = raft::Raft::decide_change;
 }
 #[path = "."]

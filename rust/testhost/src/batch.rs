@@ -92,7 +92,8 @@ pub fn work(raft: &mut Raft, disk: &mut Disk, now_ms: u64) -> Vec<Outgoing> {
 
 /// Takes all that is ready for the state machine, which `accepts` every membership change or none.
 pub fn apply(raft: &mut Raft, now_ms: u64, accepts: bool) -> Vec<Apply> {
-    raft.enable_change_decisions();
+    raft.enable_change_decisions()
+        .expect("no change was delivered without a decision");
     let next = || {
         let apply = raft.next_apply(usize::MAX)?;
         raft.decide_change(now_ms, accepts);

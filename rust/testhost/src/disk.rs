@@ -37,7 +37,7 @@ impl Disk {
     /// The core rejects the configuration or the disk.
     pub fn start(&self, config: Config, storage_id: Option<u64>, now_ms: u64) -> Result<Raft, ConfigError> {
         let mut raft = Raft::restore(repeatable(config, storage_id), self.0.clone(), now_ms)?;
-        raft.enable_change_decisions();
+        raft.enable_change_decisions()?;
         if let Some(snapshot) = self.0.snapshot.clone().filter(|snapshot| snapshot.index > 0) {
             assert_eq!(
                 raft.next_apply(0),
@@ -64,7 +64,7 @@ impl Disk {
             }
         }
         let mut raft = Raft::restore(repeatable(config, storage_id), outline, now_ms)?;
-        raft.enable_change_decisions();
+        raft.enable_change_decisions()?;
         if let Some(snapshot) = self.0.snapshot.clone() {
             assert_eq!(raft.next_apply(0), Some(Apply::Snapshot(snapshot)));
         }

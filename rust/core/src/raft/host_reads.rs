@@ -6,7 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::Index;
+use crate::leadership::Reader;
+use crate::{Index, digest};
 
 /// The most requests that await a reply. Beyond it the oldest is forgotten, as if its reply were lost.
 const FORWARDED_MAX: usize = 1 << 16;
@@ -24,6 +25,8 @@ pub(super) enum Route {
 pub(super) struct HostReads<Id = u64> {
     first_number: u64,
     begun: u64,
+    /// How many reads were replaced since `drop_replaced` last went through a list.
+    replaced: usize,
     /// Each of these positions is in one of the three other maps.
     positions: BTreeMap<Id, u64>,
     local: BTreeMap<u64, Id>,
@@ -34,8 +37,10 @@ pub(super) struct HostReads<Id = u64> {
 impl<Id: Copy + Ord> HostReads<Id> {
     pub(super) fn new(incarnation: u64) -> HostReads<Id> {
         HostReads {
-            first_number: incarnation,
+            // A host may count its starts, and their numbers must not overlap then.
+            first_number: digest(0, &incarnation.to_le_bytes()),
             begun: 0,
+            replaced: 0,
             positions: BTreeMap::new(),
             local: BTreeMap::new(),
             forwarded: BTreeMap::new(),
@@ -49,6 +54,7 @@ impl<Id: Copy + Ord> HostReads<Id> {
         self.begun += 1;
         if let Some(replaced) = self.positions.insert(id, position) {
             self.forget(replaced);
+            self.replaced += 1;
         }
         self.waiting(route).insert(position, id);
         if self.forwarded.len() > FORWARDED_MAX
@@ -64,6 +70,16 @@ impl<Id: Copy + Ord> HostReads<Id> {
         let position = number.wrapping_sub(self.first_number);
         if let Some(id) = self.waiting(route).remove(&position) {
             self.results.insert(position, (id, index));
+        }
+    }
+
+    /// Removes the replaced reads from a leader's list once they may exceed half of it, so that retries
+    /// take bounded memory and amortized constant time.
+    pub(super) fn drop_replaced(&mut self, readers: &mut Vec<Reader>) {
+        if 2 * self.replaced > readers.len() {
+            let is_waiting = |number: u64| self.local.contains_key(&number.wrapping_sub(self.first_number));
+            readers.retain(|reader| reader.peer.is_some() || is_waiting(reader.read));
+            self.replaced = 0;
         }
     }
 

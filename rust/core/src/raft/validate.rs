@@ -267,8 +267,9 @@ pub(super) fn check_entry_kinds(config: &Config, outline: &Outline) -> Result<()
     match indexes.zip(entries).find(has_lost_kind) {
         None => Ok(()),
         Some((index, _)) => Err(ConfigError::new(format!(
-            "the restored state is corrupt: entry {index} has lost its kind: the storage must save and return \
-             whether an entry is a command, a no-op or a membership change"
+            "entry {index} has lost its kind, or the lab profile wrote this log: start a lab's server in that profile; \
+             otherwise the restored state is corrupt, and the storage must save and return whether an entry is a \
+             command, a no-op or a membership change"
         ))),
     }
 }

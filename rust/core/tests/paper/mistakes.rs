@@ -1,8 +1,8 @@
 //! Ordinary mistakes of a host, which must not give a wrong result (rules 105, 106, 108 and 109).
 
 use pontoon_core::{
-    Change, Config, Envelope, Membership, Message, NodeId, Outgoing, Payload, Raft, ReadState, ReceiveError, Refused,
-    Restored, SnapshotError, Standing,
+    Change, Config, Entry, Envelope, Membership, Message, NodeId, Outgoing, Payload, Raft, ReadState, ReceiveError,
+    Refused, Restored, SnapshotError, Standing,
 };
 
 use crate::kit::trio::{Trio, config};
@@ -40,6 +40,39 @@ fn rule_105_a_reply_from_before_a_restart_completes_no_read() {
     assert_eq!(results(&mut trio, follower, &late), []);
     let index = Some(write.index);
     assert_eq!(results(&mut trio, follower, &reply), [ReadState { read: 1, index }]);
+}
+
+#[test]
+fn rule_105_consecutive_incarnations_share_no_read_numbers() {
+    let (mut trio, [_, follower, _]) = Trio::new(0);
+    let mut late = Vec::new();
+    for incarnation in 1..=3 {
+        let raft = trio.disks[follower].start(config(follower, 0), Some(incarnation), trio.now_ms);
+        trio.servers[follower] = Some(raft.unwrap());
+        trio.run(500);
+        let first = read(&mut trio, follower);
+        for reply in &late {
+            assert_eq!(results(&mut trio, follower, reply), []);
+        }
+        late.extend([first, read(&mut trio, follower), read(&mut trio, follower)]);
+    }
+}
+
+#[test]
+fn a_leader_does_not_keep_the_reads_that_retries_have_replaced() {
+    let (mut trio, [leader, follower, _]) = Trio::new(0);
+    let now_ms = trio.now_ms;
+    trio.raft(leader).read(now_ms, 1); // starts the round that the others wait for
+    trio.raft(leader).read(now_ms, 2);
+    trio.raft(follower).read(now_ms, 9);
+    let request = trio.work(follower).remove(0).envelope;
+    trio.raft(leader).receive(now_ms, 0, request).unwrap();
+    (0..10_000).for_each(|_| trio.raft(leader).read(now_ms, 3));
+    let kept = format!("{:?}", trio.raft(leader)).matches("Reader {").count();
+    assert!((4..=8).contains(&kept), "{kept} readers for 4 reads");
+    trio.run(100);
+    let mut finished = |at| Vec::from_iter(trio.raft(at).take_reads().iter().map(|state| state.read));
+    assert_eq!([finished(leader), finished(follower)], [vec![1, 2, 3], vec![9]]);
 }
 
 #[test]
@@ -243,6 +276,18 @@ fn rule_108_a_log_that_has_lost_its_kinds_is_rejected() {
         ..config(0, 0)
     };
     assert_rejected(config, &trio.disks[0].0);
+}
+
+#[test]
+fn the_error_for_a_lab_log_in_a_service_names_the_profile() {
+    let mut stored = Restored::default();
+    stored.hard_state.term = 1;
+    stored.entries.push(Entry {
+        term: 1,
+        payload: Payload::Command("".into()),
+    });
+    let error = Raft::restore(config(0, 0), stored, 0).unwrap_err();
+    assert!(error.to_string().contains("the lab profile wrote this log"), "{error}");
 }
 
 #[test]

@@ -37,7 +37,7 @@ fn rule_107_a_change_takes_effect_when_it_is_delivered() {
 fn rule_107_a_host_that_decides_may_take_a_day() {
     for accepted in [false, true] {
         let (mut raft, now_ms) = leader_with_committed_change();
-        raft.enable_change_decisions();
+        raft.enable_change_decisions().unwrap();
         for hour in 0..24 {
             raft.tick(now_ms + hour * 3_600_000);
             assert_eq!(take_all(&mut raft), 2);
@@ -54,4 +54,12 @@ fn a_decision_that_was_not_enabled_is_not_ignored() {
     let (mut raft, now_ms) = leader_with_committed_change();
     take_all(&mut raft);
     raft.decide_change(now_ms, false);
+}
+
+#[test]
+fn decisions_cannot_be_enabled_after_a_change_has_taken_effect() {
+    let (mut raft, _) = leader_with_committed_change();
+    take_all(&mut raft);
+    let error = raft.enable_change_decisions().unwrap_err();
+    assert!(error.to_string().contains("already taken effect"), "{error}");
 }

@@ -5,7 +5,7 @@ use pontoon_core::Probed;
 use super::input;
 use super::members::refused;
 use crate::abi::*;
-use crate::boundary::with_node;
+use crate::boundary::{with_node, with_running_node};
 use crate::failure::Failure;
 use crate::{codec, raw};
 
@@ -81,7 +81,7 @@ pub unsafe extern "C" fn pontoon_probe(
     len: usize,
     needed: *mut usize,
 ) -> PontoonStatus {
-    with_node(node, |node| {
+    with_running_node(node, |node| {
         let (envelope, mut request) = (node.raft.probe(to), Vec::new());
         codec::encode_message(&envelope, &mut request)?;
         // SAFETY: the caller's pointers are valid during this call.

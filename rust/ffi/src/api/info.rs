@@ -5,7 +5,7 @@ use pontoon_core::Message;
 
 use super::{step_out, write_step};
 use crate::abi::*;
-use crate::boundary::{self, with_node};
+use crate::boundary::{self, with_node, with_running_node};
 use crate::codec;
 use crate::describe::{describe, describe_identity};
 use crate::failure::Failure;
@@ -24,7 +24,7 @@ pub unsafe extern "C" fn pontoon_undelivered(
     ticket: u64,
     step: *mut PontoonStep,
 ) -> PontoonStatus {
-    with_node(node, |node| {
+    with_running_node(node, |node| {
         // SAFETY: the caller's pointer is valid during this call.
         let step = unsafe { step_out(step)? };
         node.check_peer(to)?;

@@ -4,7 +4,7 @@ use pontoon_core::{Bytes, Message, ReceiveError, SnapshotError};
 
 use super::{input, started_out, step_out, write_started, write_step};
 use crate::abi::*;
-use crate::boundary::with_node;
+use crate::boundary::with_running_node;
 use crate::codec;
 use crate::failure::{Failure, check_size};
 use crate::raw;
@@ -46,7 +46,7 @@ pub unsafe extern "C" fn pontoon_receive(
     len: usize,
     step: *mut PontoonStep,
 ) -> PontoonStatus {
-    with_node(node, |node| {
+    with_running_node(node, |node| {
         // SAFETY: the caller's pointers are valid during this call.
         let step = unsafe { step_out(step)? };
         // SAFETY: as above.
@@ -82,7 +82,7 @@ pub unsafe extern "C" fn pontoon_receive_snapshot(
     snapshot: *const PontoonSnapshot,
     step: *mut PontoonStep,
 ) -> PontoonStatus {
-    with_node(node, |node| {
+    with_running_node(node, |node| {
         // SAFETY: the caller's pointers are valid during this call.
         let step = unsafe { step_out(step)? };
         // SAFETY: as above.
@@ -134,7 +134,7 @@ pub unsafe extern "C" fn pontoon_start(
     started: *mut PontoonStarted,
     step: *mut PontoonStep,
 ) -> PontoonStatus {
-    with_node(node, |node| {
+    with_running_node(node, |node| {
         // SAFETY: the caller's pointers are valid during this call.
         let (out, step) = unsafe { (started_out(started)?, step_out(step)?) };
         // SAFETY: as above.
@@ -170,7 +170,7 @@ pub unsafe extern "C" fn pontoon_snapshot(
     len: usize,
     step: *mut PontoonStep,
 ) -> PontoonStatus {
-    with_node(node, |node| {
+    with_running_node(node, |node| {
         // SAFETY: the caller's pointers are valid during this call.
         let step = unsafe { step_out(step)? };
         // SAFETY: as above.

@@ -37,7 +37,7 @@ pub use store::*;
 use pontoon_core::Proposal;
 
 use crate::abi::{PontoonNode, PontoonStarted, PontoonStatus, PontoonStep};
-use crate::boundary::with_node;
+use crate::boundary::with_running_node;
 use crate::failure::Failure;
 use crate::node::Node;
 use crate::raw;
@@ -64,7 +64,7 @@ unsafe fn input(
     step: *mut PontoonStep,
     act: impl FnOnce(&mut Node, u64) -> Result<(), Failure>,
 ) -> PontoonStatus {
-    with_node(node, |node| {
+    with_running_node(node, |node| {
         // SAFETY: as promised by the caller.
         let step = unsafe { step_out(step)? };
         let now_ms = node.clock(now_ms);

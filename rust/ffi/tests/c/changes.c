@@ -47,6 +47,8 @@ static size_t count_members(PontoonNode node) {
 static void a_program_that_ignores_changes_gets_later_entries(void) {
     PontoonNode node = leader_with_committed_change();
     CHECK(take_all(node) == 3 && count_members(node) == 2);
+    CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_enable_change_decisions(node));
+    check_error(node, "already taken effect");
     CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_decide_change(node, NOW_MS, 0, NULL));
     check_error(node, "pontoon_enable_change_decisions");
     OK(pontoon_free(node));

@@ -180,6 +180,39 @@ static void a_log_needs_its_voters_and_its_kinds(void) {
     stop(1);
 }
 
+static void a_node_for_inspection_neither_writes_nor_sends(void) {
+    PontoonConfig config = config_of(1, voters, 1);
+    Server *server = &servers[1];
+    PontoonStored stored;
+    PontoonApply apply;
+    PontoonWork work;
+    PontoonNode node;
+    size_t len;
+    start(1, 1, "inspection");
+    CHECK(write_word("a") && write_word("b"));
+    OK(pontoon_free(server->node));
+    config.profile = PONTOON_PROFILE_SERVICE;
+    stored.struct_size = sizeof stored, apply.struct_size = sizeof apply, work.struct_size = sizeof work;
+    OK(pontoon_store_load(server->store, 1, &stored, NULL, 0));
+    stored.commit_index = server->applied_index;
+    OK(pontoon_make_for_inspection(&config, &stored, now_ms, &node, NULL, 0));
+    server->node = node;
+    CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_tick(node, now_ms + 8000, NULL));
+    check_error(node, "only for inspection");
+    CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_receive(node, now_ms, 0, held, held_len, NULL));
+    CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_start(node, now_ms, text("c"), 1, NULL, NULL));
+    CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_start_change(node, now_ms, text("\0\0\0\0\0"), 5, 0, NULL, NULL));
+    CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_recover(node, now_ms, 7, NULL));
+    CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_read(node, now_ms, 1, NULL));
+    CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_probe(node, 2, NULL, 0, &len));
+    CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_work(node, now_ms, &work));
+    CHECK_STATUS(PONTOON_ERR_CONFIG, drain(server));
+    OK(pontoon_apply(node, 1 << 20, &apply));
+    CHECK(state_of(node).delivered_index == server->applied_index);
+    CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_snapshot(node, now_ms, server->applied_index, text("ab"), 2, NULL));
+    stop(1);
+}
+
 int main(void) {
     char directory[] = "/tmp/pontoon-mistakes-XXXXXX", command[64];
     CHECK(mkdtemp(directory) != NULL && chdir(directory) == 0);
@@ -189,6 +222,7 @@ int main(void) {
     a_callback_that_returns_zero_stops_the_node(&servers[1].apply_result, "apply returned 0");
     a_reply_from_before_a_restart_completes_no_read();
     a_log_needs_its_voters_and_its_kinds();
+    a_node_for_inspection_neither_writes_nor_sends();
     snprintf(command, sizeof command, "rm -r %s", directory);
     CHECK(chdir("/") == 0 && system(command) == 0);
     puts("mistakes: ok");

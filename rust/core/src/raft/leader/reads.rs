@@ -92,6 +92,7 @@ impl Raft {
                 self.finish_read(reader, Some(index));
             }
             RoleState::Leader(leader) => {
+                self.host_reads.drop_replaced(&mut leader.reads.waiting);
                 leader.reads.waiting.push(reader);
                 self.start_read_round();
             }
