@@ -15,6 +15,14 @@ func (n *Node) StartChange(nowMS uint64, change *Change, onlyCaughtUp bool) (Sta
 	return startedOf(&started), stepOf(&step), n.errorOf(status)
 }
 
+// ForceChange calls pontoon_force_change. It is like StartChange, but voters that are down count too.
+func (n *Node) ForceChange(nowMS uint64, change *Change, onlyCaughtUp bool) (Started, Step, error) {
+	encoded := change.Encode()
+	started, step := newStarted(), newStep()
+	status := C.pontoon_force_change(n.handle, C.uint64_t(nowMS), data(encoded), size(encoded), flag(onlyCaughtUp), &started, &step)
+	return startedOf(&started), stepOf(&step), n.errorOf(status)
+}
+
 // ApplyChange calls pontoon_decide_change for the membership change that Apply returned last. Apply
 // returns nothing more until then. The error is ErrOutOfRange if no change is waiting.
 func (n *Node) ApplyChange(nowMS uint64, accepted bool) (Step, error) {

@@ -2,7 +2,7 @@
 
 use super::raft::{Apply, Config, Index, Outgoing, Payload, Raft, ReceiveError, Restored, Role};
 use super::testhost::{Batch, Disk, Step};
-use super::{DECIDE_CHANGE, ENABLE_CHANGE_DECISIONS};
+use super::{DECIDE_CHANGE, ENABLE_CHANGE_DECISIONS, FORCE_CHANGE};
 use crate::history::History;
 use crate::server::{Input, Packet, Server, Settings, decode, encode};
 
@@ -66,7 +66,7 @@ impl Server for Host {
             }
             Input::Transfer(to) => drop(self.raft.transfer(now_ms, to)),
             Input::ReportDown(id) => self.raft.server_down(now_ms, id),
-            Input::Change(change) => drop(self.raft.propose_change(now_ms, decode(&encode(change)), false)),
+            Input::Change(change) => drop(FORCE_CHANGE(&mut self.raft, now_ms, decode(&encode(change)), false)),
             Input::Receive(packet) => self.receive(now_ms, &packet),
             Input::ReportLost(packet) => self.raft.undelivered(now_ms, packet.to, packet.request_id),
         }

@@ -42,8 +42,8 @@ pub enum Refused {
     Busy(&'static str),
     /// The operation is invalid. The string says why.
     Invalid(&'static str),
-    /// The change needs a voter that has not caught up with the leader's log. If that server is not a
-    /// member yet, add it as a learner. Retry when it has caught up.
+    /// The change needs a voter that is down, or has not caught up with the leader's log. If that server is
+    /// not a member yet, add it as a learner. Retry when it has caught up.
     Behind {
         /// The server that has not caught up. It may be a voter already, and the change need not name it.
         server: NodeId,

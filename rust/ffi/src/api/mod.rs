@@ -13,6 +13,8 @@ mod outputs;
 
 mod end;
 
+mod changes;
+
 mod members;
 
 mod identity;
@@ -24,6 +26,7 @@ mod cache;
 mod info;
 
 pub use cache::*;
+pub use changes::*;
 pub use drain::*;
 pub use end::*;
 pub use identity::*;

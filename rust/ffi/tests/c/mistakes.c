@@ -213,6 +213,19 @@ static void a_node_for_inspection_neither_writes_nor_sends(void) {
     stop(1);
 }
 
+static void a_removal_that_stops_the_cluster_must_be_forced(void) {
+    uint8_t removal[14] = {0, 1};
+    uint64_t id, leader, down, healthy;
+    for (id = 1; id <= 3; id++) start(id, 3, "removal");
+    leader = write_word("a"), down = leader % 3 + 1, healthy = down % 3 + 1;
+    stop(down);
+    CHECK(write_word("b") == leader);
+    removal[5] = (uint8_t)healthy;
+    CHECK_STATUS(PONTOON_ERR_BUSY, pontoon_start_change(servers[leader].node, now_ms, removal, sizeof removal, 0, NULL, NULL));
+    OK(pontoon_force_change(servers[leader].node, now_ms, removal, sizeof removal, 0, NULL, NULL));
+    stop(leader), stop(healthy);
+}
+
 int main(void) {
     char directory[] = "/tmp/pontoon-mistakes-XXXXXX", command[64];
     CHECK(mkdtemp(directory) != NULL && chdir(directory) == 0);
@@ -223,6 +236,7 @@ int main(void) {
     a_reply_from_before_a_restart_completes_no_read();
     a_log_needs_its_voters_and_its_kinds();
     a_node_for_inspection_neither_writes_nor_sends();
+    a_removal_that_stops_the_cluster_must_be_forced();
     snprintf(command, sizeof command, "rm -r %s", directory);
     CHECK(chdir("/") == 0 && system(command) == 0);
     puts("mistakes: ok");

@@ -24,7 +24,7 @@ impl Cluster {
         }
     }
 
-    /// The operator wants other members.
+    /// The operator wants other members. One that does not ask for `only_caught_up` forces the change.
     pub(crate) fn propose_change(
         &mut self,
         scenario: &mut Scenario,
@@ -34,7 +34,10 @@ impl Cluster {
     ) -> Result<Proposal, Refused> {
         let members = self.members(at);
         let steps = change.steps.clone();
-        let result = self.input(at, |raft, now_ms| raft.propose_change(now_ms, change, only_caught_up));
+        let result = self.input(at, |raft, now_ms| match only_caught_up {
+            true => raft.propose_change(now_ms, change, true),
+            false => raft.force_change(now_ms, change, false),
+        });
         self.trace.note(result.map_or(0, |proposal| proposal.index));
         self.trace
             .say(|| format!("{} is asked for the membership change {steps:?}: {result:?}", name(at)));

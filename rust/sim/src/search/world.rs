@@ -196,7 +196,7 @@ impl World {
                 self.spent.changes += 1;
                 let change = self.change(at, what);
                 self.ask(at, |raft, now_ms| {
-                    change.is_some_and(|change| raft.propose_change(now_ms, change, false).is_ok())
+                    change.is_some_and(|change| raft.force_change(now_ms, change, false).is_ok())
                 })
             }
             Step::Answer(at) => {

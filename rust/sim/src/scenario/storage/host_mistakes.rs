@@ -1,6 +1,8 @@
-//! Mistakes of a host that starts a server. Each is tried on a copy of the server's disk, so the run goes on unchanged.
+//! Mistakes of a host that runs a server. Each is tried on a copy of the server or its disk, so the run goes on unchanged.
 
-use pontoon_core::{AppendEntries, Bytes, Config, Entry, Envelope, Label, Message, NodeId, Payload, Raft, Restored};
+use pontoon_core::{
+    AppendEntries, Bytes, Change, Config, Entry, Envelope, Label, Message, NodeId, Payload, Raft, Restored, Standing,
+};
 use pontoon_testhost::{Disk, apply};
 
 use crate::cluster::{Cluster, IDENTITY};
@@ -14,6 +16,7 @@ impl Scenario {
         self.drop_kinds(cluster, at);
         self.recover_under_old_id(cluster, at);
         self.ignore_changes(cluster, at);
+        (0..cluster.servers.len()).for_each(|at| remove_voter_in_silence(cluster, at));
     }
 
     /// A server that has the cluster's ID, and no snapshot, must not start with other initial voters (rule 106).
@@ -111,6 +114,30 @@ impl Scenario {
         }
         cluster.check(liveness::require(status.delivered_index == status.commit_index, || {
             format!("{} stalls at the change in entry {}", name(at), status.delivered_index)
+        }));
+    }
+}
+
+/// A leader whose followers have all been silent for an hour must not remove one of three or more voters (rule 78).
+fn remove_voter_in_silence(cluster: &mut Cluster, at: usize) {
+    let server = &cluster.servers[at];
+    let Some(raft) = server.raft.as_ref().filter(|_| server.identity.is_enabled) else {
+        return;
+    };
+    let voters = &raft.members().voters;
+    let mut followers = raft.peers().into_iter().map(|peer| peer.id);
+    let Some(removed) = followers.find(|id| voters.len() >= 3 && voters.contains(id)) else {
+        return;
+    };
+    let removal = Change::new(vec![(removed, Standing::Removed)]);
+    let later_ms = raft.deadline_ms() + 3_600_000;
+    if raft.clone().force_change(later_ms, removal.clone(), false).is_ok() {
+        let result = raft.clone().propose_change(later_ms, removal, false);
+        cluster
+            .trace
+            .storage_fault(at, "is asked for a removal while the voters are down");
+        cluster.check(liveness::require(result.is_err(), || {
+            format!("{} accepts a change that leaves no running majority", name(at))
         }));
     }
 }
