@@ -87,8 +87,10 @@ fn a_lone_server_answers_at_once() {
 fn a_follower_asks_its_leader() {
     let mut follower = server().service().start();
     follower.follows(1).reads(7);
-    assert!(matches!(&follower.sent_to(2)[..], [Message::ReadIndex(m)] if m.read == 7));
-    follower.hears(answer_read(1, 7, Some(5)));
+    let [Message::ReadIndex(request)] = &follower.sent_to(2)[..] else {
+        panic!("the follower sent no single ReadIndex");
+    };
+    follower.hears(answer_read(1, request.read, Some(5)));
     assert_eq!(follower.may_read(), [(7, Some(5))]);
 
     let mut leader = leader();
