@@ -221,7 +221,8 @@ static void a_removal_that_stops_the_cluster_must_be_forced(void) {
     stop(down);
     CHECK(write_word("b") == leader);
     removal[5] = (uint8_t)healthy;
-    CHECK_STATUS(PONTOON_ERR_BUSY, pontoon_start_change(servers[leader].node, now_ms, removal, sizeof removal, 0, NULL, NULL));
+    CHECK_STATUS(PONTOON_ERR_BUSY,
+                 pontoon_start_change(servers[leader].node, now_ms, removal, sizeof removal, 0, NULL, NULL));
     OK(pontoon_force_change(servers[leader].node, now_ms, removal, sizeof removal, 0, NULL, NULL));
     stop(leader), stop(healthy);
 }

@@ -16,7 +16,8 @@ static Event next_request(void) {
     PontoonCallbacks callbacks = {sizeof callbacks, on_persist, on_send, on_apply};
     Event event = {QUIT, 0, {request, 0}};
     clock_ms += 50;
-    if (pontoon_tick(leader->node, clock_ms, NULL) || pontoon_drain(leader->node, clock_ms, &callbacks, leader, NULL)) return event;
+    if (pontoon_tick(leader->node, clock_ms, NULL)) return event;
+    if (pontoon_drain(leader->node, clock_ms, &callbacks, leader, NULL)) return event;
     if (++count < 100) event.kind = MESSAGE;
     event.bytes.len = request_len;
     return event;
