@@ -312,6 +312,29 @@ func TestScriptOfAClientThatHasGoneDoesNotStart(t *testing.T) {
 	})
 }
 
+// halfClosed is a connection whose client has sent its input, and still reads.
+type halfClosed struct {
+	net.Conn
+	input io.Reader
+}
+
+func (h halfClosed) Read(b []byte) (int, error) { return h.input.Read(b) }
+
+func TestHalfClosedClientLearnsThatItsScriptDidNotStart(t *testing.T) {
+	simulate(t, 0, func(c simulated) {
+		server := c.servers[c.Leader()]
+		server.scripts.isRunning = true // as during a long script
+		near, far := net.Pipe()
+		defer near.Close()
+		go server.serve(halfClosed{far, strings.NewReader(pack("EVAL", addScript, "1", "n"))}, nil)
+		time.Sleep(time.Second)
+		server.runScripts()
+		if reply, _ := io.ReadAll(near); !strings.HasPrefix(string(reply), "-TRYAGAIN") {
+			c.Errorf("the reply is %q", reply)
+		}
+	})
+}
+
 func TestUnknownCommandOfAScriptIsNamed(t *testing.T) {
 	t.Parallel()
 	connect(t, alone(t, "")).expect("EVAL redis.call('hget') 0", "-ERR Unknown Redis command called from script: 'hget'")
