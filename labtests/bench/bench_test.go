@@ -164,6 +164,19 @@ func TestSlowRowsAreSlowedOnRealServers(t *testing.T) {
 	}
 }
 
+func TestInsideRowsRunOnRealServers(t *testing.T) {
+	o := mustParse(t, "-systems pontoon -only inside/mixed|rate/write1000$ -repeats 1 -duration 50ms service")
+	d, err := measure(t.Context(), o, io.Discard)
+	if err != nil || len(d.Failures()) > 0 {
+		t.Fatal(err, d.Failures())
+	}
+	for section, key := range []string{"ops_per_s", meanLatency.Key} {
+		if row := d.Sections[section].Rows[0]; row.Cells[0].Values[key] <= 0 {
+			t.Errorf("%s lacks %s: %+v", row.Name, key, row.Cells[0])
+		}
+	}
+}
+
 func TestLongLogRowRunsOnRealServers(t *testing.T) {
 	o := mustParse(t, "-systems pontoon -only ^log -log-mib 2 -log-value 128 -repeats 1 service")
 	d, err := measure(t.Context(), o, io.Discard)

@@ -10,3 +10,7 @@ func processAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setp
 func processUsage(int) (resources, error) { return resources{}, nil }
 
 func watchOthers() func() float64 { return func() float64 { return 0 } }
+
+func machineEvents(string) metrics { return metrics{} }
+
+func processEvents(int) metrics { return nil }

@@ -74,6 +74,7 @@ var ErrNoSnapshots = errors.New("the benchmark's servers take no snapshots")
 //
 //	LEADS         the groups that this server leads, counted from 0
 //	APPLIED       the bytes of all commands that this server has applied
+//	LOAD JSON     makes calls inside this process, and returns their rate and latencies
 //	PROFILE       starts a CPU profile
 //	PROFILE-STOP  stops the profile and returns it
 func Serve(address string, groups []Group) error {
@@ -135,6 +136,12 @@ func (s *server) execute(conn redcon.Conn, args [][]byte) error {
 		conn.WriteAny(led)
 	case name == "APPLIED":
 		conn.WriteInt64(appliedBytes.Load())
+	case name == "LOAD" && len(args) == 2:
+		result, err := runLoad(s.groups[0], args[1])
+		if err != nil {
+			return err
+		}
+		conn.WriteBulk(result)
 	case name == "PROFILE":
 		s.mu.Lock()
 		defer s.mu.Unlock()
