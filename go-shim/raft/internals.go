@@ -81,12 +81,10 @@ func (i *internals) ProposeHeaded(ctx context.Context, command nodetypes.HeadedC
 	return value, err
 }
 
-// HandleInOrder is Handle, and also calls admitted, at least once, as soon as a later request cannot overtake
-// this one. A transport can thus keep the order of arrival, although each call waits for storage in a goroutine
-// of its own. Use it only for a peer that is exactly a *Node: a type that embeds one may have its own Handle.
-func (i *internals) HandleInOrder(request []byte, admitted func()) ([]byte, error) {
-	return i.node().handleInOrder(request, admitted)
-}
+// BeginHandle is the part of Handle that does not wait. The caller must then call Reply on the result, in any goroutine. A transport
+// can thus keep the order of arrival, although each call waits for storage in a goroutine of its own. Use it only for a
+// peer that is exactly a *Node: a type that embeds one may have its own Handle.
+func (i *internals) BeginHandle(message []byte) *request { return i.node().beginHandle(message) }
 
 // NeedsConnectionTo reports whether a change of leader could need an idle connection to server id. It takes no lock.
 func (i *internals) NeedsConnectionTo(id uint64) bool { return i.node().needsConnectionTo(id) }

@@ -36,11 +36,17 @@ type requests struct {
 
 // request is one Handle call.
 type request struct {
-	message []byte
-	reply   []byte
-	err     error
-	done    chan struct{} // closed when reply or err is set; nil while Handle does not wait
-	isDone  bool
+	node       *Node
+	envelope   envelope
+	message    []byte
+	isExchange bool   // the core does not see it
+	rejection  error  // why the core has not taken it
+	batch      *batch // that the call must write, or nil
+
+	reply  []byte
+	err    error
+	done   chan struct{} // closed when reply or err is set; nil while Handle does not wait
+	isDone bool
 }
 
 // complete gives a waiting Handle call its result.
@@ -63,29 +69,54 @@ func (rs *requests) complete(id uint64, reply []byte, err error) {
 // storage, that the log is full or has lost its files, or that a snapshot cannot be taken in now.
 // Handle does not retain the request, and the caller owns the reply.
 func (n *Node) Handle(request []byte) (reply []byte, err error) {
-	return n.handleInOrder(request, func() {})
+	return n.beginHandle(request).Reply()
 }
 
-// handleInOrder calls admitted before it waits for anything but the lock.
-func (n *Node) handleInOrder(request []byte, admitted func()) (reply []byte, err error) {
-	if forward.IsMessage(request) || isHello(request) {
-		admitted()
-		return n.handleExchange(request)
+// beginHandle waits for nothing but the lock. Afterwards a later request cannot overtake this one.
+func (n *Node) beginHandle(message []byte) *request {
+	req := &request{node: n, message: message, isExchange: forward.IsMessage(message) || isHello(message)}
+	if req.isExchange {
+		return req
 	}
-	envelope, request := openEnvelope(request)
-	if envelope.isFile && n.files == nil {
-		admitted()
+	req.envelope, req.message = openEnvelope(message)
+	if req.envelope.isFile && n.files == nil {
+		req.rejection = errForm
+	} else {
+		req.passToCore(nil)
+	}
+	return req
+}
+
+// passToCore takes the download that has completed for the snapshot which the request announces, or nil.
+func (req *request) passToCore(fetched *download) {
+	req.node.mu.Lock()
+	defer req.node.mu.Unlock()
+	req.batch, req.rejection = req.node.replica.receive(req, fetched)
+}
+
+// OnlyWrites reports whether Reply is expected to wait for nothing but its own write.
+func (req *request) OnlyWrites() bool { return req.batch != nil }
+
+// Reply ends a Handle call. It must follow beginHandle promptly, because the node writes no other batch before this one's.
+func (req *request) Reply() ([]byte, error) {
+	n := req.node
+	switch {
+	case req.isExchange:
+		return n.handleExchange(req.message)
+	case req.rejection == errForm:
 		n.delayAfterFailedFetch(errForm)
-		return nil, errForm
-	}
-	reply, err = n.handle(request, nil, admitted)
-	if err == errSnapshotDeferred {
+	case req.rejection == errSnapshotDeferred:
 		n.askWhetherNeeded()
+	case req.rejection == core.ErrSnapshot:
+		return req.fetchAndReply()
 	}
-	if err != core.ErrSnapshot {
-		return reply, err
-	}
-	announced, err := decodeAnnouncement(envelope, request)
+	return req.await()
+}
+
+// fetchAndReply downloads the snapshot that the request announces, and passes the request to the core again.
+func (req *request) fetchAndReply() ([]byte, error) {
+	n := req.node
+	announced, err := decodeAnnouncement(req.envelope, req.message)
 	if err == nil && n.files == nil {
 		err = errForm
 	}
@@ -97,26 +128,22 @@ func (n *Node) handleInOrder(request []byte, admitted func()) (reply []byte, err
 	if err != nil {
 		return nil, err
 	}
-	return n.handle(request, fetched, admitted)
+	req.passToCore(fetched)
+	return req.await()
 }
 
-// handle passes a request to the core and waits for the reply. If the request announces a
-// snapshot, fetched is the download that has completed for it, or nil.
+// await returns the core's reply.
 //
-// This is the one inline fast path. If the writer of a follower is idle, the caller writes the one
-// batch that holds its reply. It would wait for that write anyway, and it saves two goroutine
+// If the writer of a follower is idle, the caller writes the one batch that holds its reply.
+// It would wait for that write anyway, and it saves two goroutine
 // switches: without it, BenchmarkPropose1 takes about a sixth more CPU time.
-func (n *Node) handle(message []byte, fetched *download, admitted func()) ([]byte, error) {
-	req := &request{message: message}
-	n.mu.Lock()
-	b, err := n.replica.receive(req, fetched)
-	n.mu.Unlock()
-	admitted()
-	if err != nil {
-		return nil, err
+func (req *request) await() ([]byte, error) {
+	n := req.node
+	if req.rejection != nil {
+		return nil, req.rejection
 	}
-	if b != nil {
-		n.writeBatch(b)
+	if req.batch != nil {
+		n.writeBatch(req.batch)
 	}
 	n.mu.Lock()
 	if !req.isDone {

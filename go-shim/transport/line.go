@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pontoon.dev/go-shim/internal/stack"
 	"pontoon.dev/go-shim/internal/transporterr"
 )
 
@@ -20,10 +19,10 @@ const (
 	handshakeTimeout = 5 * time.Second
 	// silence is how long a server may send nothing while requests wait, before its connection is closed.
 	silence = 10 * time.Second
-	// queueLength is how many messages may wait for a connection.
-	queueLength = 1024
 	// redial is the pause after a connection that failed; it doubles up to redialMax.
 	redial, redialMax = 20 * time.Millisecond, time.Second
+	// quietRequests is how many requests may be in progress on a quiet connection. A slower follower is often two behind.
+	quietRequests = 3
 )
 
 var (
@@ -48,8 +47,8 @@ type line struct {
 
 	mu         sync.Mutex
 	closed     bool
-	isDraining bool       // it closes when no request waits
-	frames     chan frame // of the present connection; nil if there is none, and nobody makes one
+	isDraining bool    // it closes when no request waits
+	outbox     *outbox // of the present connection; nil if there is none, and nobody makes one
 	rest       time.Duration
 	notBefore  time.Time
 	failure    error // why the latest connection ended
@@ -69,6 +68,7 @@ type line struct {
 // awaited is a request that has no reply yet.
 type awaited struct {
 	done  func(reply []byte, err error)
+	group uint64
 	bytes int
 }
 
@@ -98,12 +98,11 @@ func (l *line) queue(request frame, done func(reply []byte, err error)) error {
 	l.unusedRounds.Store(0)
 	l.number = max(l.number+1, 1) // 0 is the ID of no request
 	request.number = uint64(l.number)
-	select {
-	case l.frames <- request:
-	default:
+	isWritten := len(l.waiting) < quietRequests && l.outbox.writeNow(request)
+	if !isWritten && !l.outbox.tryQueue(request) {
 		return errQueueFull
 	}
-	l.waiting[l.number] = awaited{done, len(request.body)}
+	l.waiting[l.number] = awaited{done, request.group, len(request.body)}
 	l.waitingBytes += len(request.body)
 	return nil
 }
@@ -113,12 +112,12 @@ func (l *line) open() error {
 	if l.closed || l.isDraining {
 		return ErrUnreachable
 	}
-	if l.frames == nil && time.Now().Before(l.notBefore) {
+	if l.outbox == nil && time.Now().Before(l.notBefore) {
 		return l.failure
 	}
-	if l.frames == nil {
-		frames := make(chan frame, queueLength)
-		l.frames = frames
+	if l.outbox == nil {
+		outbox := newOutbox(&l.watch)
+		l.outbox = outbox
 		if l.tryingSince.IsZero() {
 			l.tryingSince = time.Now()
 		}
@@ -126,7 +125,7 @@ func (l *line) open() error {
 		l.cancelDial = cancel
 		l.transport.start(func() {
 			defer cancel()
-			l.run(ctx, frames)
+			l.run(ctx, outbox)
 		})
 	}
 	return nil
@@ -140,10 +139,10 @@ func (l *line) connect() {
 }
 
 // run makes the connection and uses it until it breaks. The context covers only the dial.
-func (l *line) run(ctx context.Context, frames <-chan frame) {
+func (l *line) run(ctx context.Context, outbox *outbox) {
 	conn, err := l.transport.dial(ctx, l.to, l.transport.detourTo(l.to), greeting{purpose: forRequests, group: ownVersions.encode()})
 	if err == nil {
-		err = l.use(conn, frames)
+		err = l.use(conn, outbox)
 	}
 	failure := errHungUp
 	if !errors.Is(err, io.EOF) {
@@ -160,7 +159,7 @@ func (l *line) run(ctx context.Context, frames <-chan frame) {
 		l.notBefore, l.failure = time.Now().Add(l.rest), failure
 	}
 	l.hasEnded = true
-	l.frames, l.conn, l.isDropped = nil, nil, false
+	l.outbox, l.conn, l.isDropped = nil, nil, false
 	l.waiting, l.waitingBytes = map[uint32]awaited{}, 0
 	l.silentRounds.Store(0)
 	l.closeIfDrained()
@@ -171,7 +170,7 @@ func (l *line) run(ctx context.Context, frames <-chan frame) {
 }
 
 // use sends requests and delivers replies until the connection breaks or times out.
-func (l *line) use(conn net.Conn, frames <-chan frame) error {
+func (l *line) use(conn net.Conn, outbox *outbox) error {
 	began := time.Now()
 	l.mu.Lock()
 	l.conn = conn
@@ -181,7 +180,7 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 	l.watch.hasRequest.Store(false)
 	l.watch.reset()
 	l.transport.start(func() {
-		writeFrames(conn, frames, stop, &l.watch)
+		outbox.run(conn, stop)
 		conn.Close()
 	})
 	l.transport.start(func() {
@@ -192,46 +191,42 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 		conn.Close()
 	})
 	defer close(stop)
-	r := newFrameReader(replyReader{conn, l})
-	for isFirst := true; ; isFirst = false {
-		reply, err := r.next()
-		if isFirst {
-			err = l.to.checkFirstReply(reply, err)
-		}
-		if err != nil {
-			l.transport.logInvalidFrame(conn, err)
-			if !isFirst {
-				l.transport.noteDisconnected(l.to, err)
-			}
-			return err
-		}
-		if isFirst {
-			l.transport.noteConnected(l.to, conn, reply.body)
-		}
-		number := uint32(reply.number)
-		l.mu.Lock()
-		if isFirst {
-			l.roundTrip = time.Since(began)
-			l.tryingSince = time.Time{}
-		}
-		request := l.waiting[number]
-		done := request.done
-		l.waitingBytes -= request.bytes
-		delete(l.waiting, number)
-		l.rest = 0
-		l.closeIfDrained()
-		l.mu.Unlock()
-		switch {
-		case done == nil:
-		case reply.failed:
-			go done(nil, errRejected)
-		default:
-			// It may save something, and the disk of one node must not keep the replies from others.
-			go func() {
-				stack.Grow()
-				done(reply.body, nil)
-			}()
-		}
+	replies := newFrameReader(replyReader{conn, l})
+	first, err := replies.next()
+	if err = l.to.checkFirstReply(first, err); err != nil {
+		l.transport.logInvalidFrame(conn, err)
+		return err
+	}
+	l.transport.noteConnected(l.to, conn, first.body)
+	l.mu.Lock()
+	l.roundTrip, l.tryingSince, l.rest = time.Since(began), time.Time{}, 0
+	l.mu.Unlock()
+	err = readAll(replies, func() (*task, error) { return l.nextReply(replies) }, l.transport.stopNodes)
+	l.transport.logInvalidFrame(conn, err)
+	l.transport.noteDisconnected(l.to, err)
+	return err
+}
+
+// nextReply reads a frame, and returns the call of its request's callback, if it has one.
+func (l *line) nextReply(replies *frameReader) (*task, error) {
+	reply, err := replies.next()
+	if err != nil {
+		return nil, err
+	}
+	number := uint32(reply.number)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	request := l.waiting[number]
+	l.waitingBytes -= request.bytes
+	delete(l.waiting, number)
+	l.closeIfDrained()
+	switch {
+	case request.done == nil:
+		return nil, nil
+	case reply.failed:
+		return &task{request.group, func() { request.done(nil, errRejected) }}, nil
+	default:
+		return &task{request.group, func() { request.done(reply.body, nil) }}, nil
 	}
 }
 
@@ -239,8 +234,8 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 func (l *line) ping() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.conn != nil && len(l.frames) == 0 { // it would only wait behind the queued frames
-		l.frames <- frame{group: pingGroup}
+	if l.conn != nil && !l.outbox.hasQueue() { // it would only wait behind the queued frames
+		l.outbox.tryQueue(frame{group: pingGroup})
 	}
 }
 
@@ -264,7 +259,7 @@ func (l *line) endPause() {
 func (l *line) isDialing() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.frames != nil && l.conn == nil
+	return l.outbox != nil && l.conn == nil
 }
 
 func (l *line) isIdle() bool {
@@ -278,7 +273,7 @@ func ignoreReply([]byte, error) {}
 // repeat sends a copy of a request behind all others, if the line is in use.
 func (l *line) repeat(group uint64, request []byte) {
 	l.mu.Lock()
-	isInUse := l.frames != nil
+	isInUse := l.outbox != nil
 	l.mu.Unlock()
 	if isInUse {
 		l.send(group, request, ignoreReply)
@@ -296,7 +291,7 @@ func (l *line) drain() {
 	}
 	for number, request := range l.waiting {
 		go request.done(nil, errForgotten)
-		l.waiting[number] = awaited{ignoreReply, request.bytes}
+		l.waiting[number] = awaited{ignoreReply, request.group, request.bytes}
 	}
 	l.transport.start(func() {
 		select {

@@ -59,17 +59,15 @@ func (r replyReader) Read(b []byte) (int, error) {
 const receiptInterval = time.Second
 
 // sendReceipts sends empty replies while requests arrive or are being handled, until stop is closed.
-func sendReceipts(slot *connSlot, handling, stop <-chan struct{}, replies chan<- frame) {
+func sendReceipts(slot *connSlot, handling, stop <-chan struct{}, replies *outbox) {
 	for {
 		select {
 		case <-stop:
 			return
 		case now := <-time.After(receiptInterval):
-			if len(replies) == 0 && len(handling) < cap(handling) && (len(handling) > 0 || now.UnixNano()-slot.used.Load() < int64(receiptInterval)) {
-				select {
-				case replies <- frame{}:
-				case <-stop:
-				}
+			isInUse := len(handling) > 0 || now.UnixNano()-slot.used.Load() < int64(receiptInterval)
+			if isInUse && !replies.hasQueue() && len(handling) < cap(handling) {
+				replies.queue(frame{}, stop)
 			}
 		}
 	}

@@ -1,0 +1,152 @@
+package transport
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+
+	"pontoon.dev/go-shim/internal/buffers"
+	"pontoon.dev/go-shim/internal/goexit"
+	"pontoon.dev/go-shim/internal/stack"
+	"pontoon.dev/go-shim/internal/transporterr"
+	"pontoon.dev/go-shim/raft"
+)
+
+// answeringMax is how many requests of a connection are answered at once: far more than a node lets wait.
+const answeringMax = 4096
+
+// answerer serves an accepted connection for requests.
+type answerer struct {
+	transport *TCP
+	slot      *connSlot
+	from      *sender
+	source    string // the sender's IP address
+	release   releaseCheck
+
+	requests *frameReader
+	turns    turns
+	replies  *outbox
+	room     chan struct{} // has an element for each request that is being answered
+	stop     chan struct{} // closed when no more requests are read
+	broken   chan struct{} // closed when no more replies are written
+}
+
+// answerRequests passes each request to its peer until the connection ends.
+func (t *TCP) answerRequests(conn net.Conn, hello greeting, slot *connSlot, from *sender) {
+	a := &answerer{
+		transport: t, slot: slot, from: from, release: releaseCheck{transport: t, hello: hello},
+		requests: newFrameReader(requestReader{conn, slot, from}), turns: turns{latest: map[uint64]chan struct{}{}}, replies: newOutbox(nil),
+		room: make(chan struct{}, answeringMax), stop: make(chan struct{}), broken: make(chan struct{}),
+	}
+	defer close(a.stop)
+	a.replies.tryQueue(frame{group: ownVersions.encode(), body: encodePort(conn.RemoteAddr())})
+	t.start(func() {
+		defer close(a.broken)
+		a.replies.run(conn, a.stop)
+		conn.Close()
+	})
+	if err := ownVersions.check(decodeVersions(hello.group)); err != nil {
+		t.logInvalidFrame(conn, err)
+		defer closeAfterDeadline(conn, handshakeTimeout).Stop()
+		_, _ = io.Copy(io.Discard, conn) // the sender closes the connection when it has read the versions
+		return
+	}
+	t.start(func() { sendReceipts(slot, a.room, a.stop, a.replies) })
+	a.source, _, _ = net.SplitHostPort(fmt.Sprint(conn.RemoteAddr()))
+	t.logInvalidFrame(conn, readAll(a.requests, a.next, t.stopNodes))
+	a.turns.wait() // a dead leader's last request must not follow the report that it is down
+}
+
+// next reads a frame, and returns the task of answering it. A group's requests begin in the order of their arrival,
+// because a follower rejects entries that overtake earlier ones.
+func (a *answerer) next() (*task, error) {
+	t := a.transport
+	request, err := a.requests.next()
+	if err == nil {
+		err = a.release.admit(request.group)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if request.isPing() {
+		a.replies.tryQueue(frame{}) // otherwise the queued replies serve the same purpose
+		return nil, nil
+	}
+	a.slot.inFlight.Add(1)
+	select {
+	case a.room <- struct{}{}:
+	case <-a.broken:
+		return nil, net.ErrClosed
+	}
+	if !t.enter(&t.handling) {
+		return nil, net.ErrClosed
+	}
+	t.running.Add(1) // answer ends this and handling
+	peer, previous, turn := t.peer(request.group), a.turns.latest[request.group], make(chan struct{})
+	if peer != nil {
+		a.turns.add(request.group, turn)
+	}
+	return &task{request.group, func() {
+		if previous != nil {
+			<-previous
+		}
+		a.begin(peer, request, turn)
+	}}, nil
+}
+
+// begin passes a request to its peer, and closes turn when the next may follow. It leaves any wait, except for the
+// request's own write, to another goroutine.
+func (a *answerer) begin(peer Peer, request frame, turn chan struct{}) {
+	node, isNode := peer.(*raft.Node) // a type that embeds a node may have its own Handle
+	if !isNode {
+		go a.answer(request, func() ([]byte, error) {
+			close(turn)
+			if peer == nil {
+				return nil, ErrUnreachable
+			}
+			return peer.Handle(request.body)
+		})
+		return
+	}
+	call := raft.Internals(node).BeginHandle(request.body)
+	close(turn)
+	handle := func() ([]byte, error) {
+		reply, err := call.Reply()
+		buffers.Put(request.body) // any other peer may keep it
+		return reply, err
+	}
+	if call.OnlyWrites() {
+		a.answer(request, handle)
+	} else {
+		go a.answer(request, handle)
+	}
+}
+
+// answer sends the result of handle.
+func (a *answerer) answer(request frame, handle func() ([]byte, error)) {
+	stack.Grow()
+	defer a.transport.running.Done()
+	defer func() { <-a.room }()
+	defer a.slot.inFlight.Add(-1)
+	reply := frame{number: request.number}
+	goexit.Run(func() {
+		defer a.transport.handling.Done()
+		body, err := handle()
+		reply.body, reply.failed = body, err != nil
+	}, a.transport.stopNodes)
+	if !reply.failed {
+		a.from.noteSource(request.group, a.source)
+	}
+	isQuiet := a.slot.inFlight.Load() == 1 // otherwise several replies can share a write
+	if !isQuiet || !a.replies.writeNow(reply) {
+		a.replies.queue(reply, a.stop)
+	}
+}
+
+// logInvalidFrame logs err if it is a corrupt frame, which points to faulty hardware, or shows an incompatible release.
+func (t *TCP) logInvalidFrame(conn net.Conn, err error) {
+	if err == errCorrupt || errors.Is(err, transporterr.ErrUpgrade) {
+		t.options.Logger.Log(t.ctx, t.corruptWarnings.level(err), "transport: connection closed", "address", conn.RemoteAddr(), "reason", err)
+	}
+}
