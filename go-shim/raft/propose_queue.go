@@ -14,7 +14,7 @@ const (
 	queueBytesKept = 2 << 20
 )
 
-// proposalQueue collects proposals while the batching window is open, so that they are appended
+// proposalQueue collects proposals while a round is held, so that they are appended
 // in one step. It never waits for storage. After adding to it, call replica.scheduleQueued before
 // the node is unlocked.
 type proposalQueue struct {
@@ -22,6 +22,7 @@ type proposalQueue struct {
 	calls    []*pending.Call
 	bytes    int    // of all commands
 	buffer   []byte // holds the commands that were copied
+	added    int    // the calls since the latest round began, including the appended ones
 	hasLong  bool   // a command may still be in its caller's memory
 }
 
@@ -52,6 +53,7 @@ func (q *proposalQueue) push(command []byte, call *pending.Call) {
 	q.commands = append(q.commands, command)
 	q.calls = append(q.calls, call)
 	q.bytes += len(command)
+	q.added++
 	q.hasLong = q.hasLong || len(command) >= longCommand
 }
 
@@ -60,7 +62,7 @@ func (q *proposalQueue) backlogBytes() uint64 { return backlogBytes(len(q.calls)
 func (q *proposalQueue) reset() {
 	clear(q.commands)
 	clear(q.calls)
-	*q = proposalQueue{commands: q.commands[:0], calls: q.calls[:0], buffer: q.buffer[:0]}
+	*q = proposalQueue{commands: q.commands[:0], calls: q.calls[:0], buffer: q.buffer[:0], added: q.added}
 	if cap(q.buffer) > queueBytesKept {
 		q.buffer = nil
 	}
@@ -74,7 +76,7 @@ func totalLength(commands [][]byte) (bytes int) {
 }
 
 // scheduleQueued is schedule after new proposals. A long command enters the log immediately, because
-// its caller may change it as soon as its context ends. The writer still waits for the batching window.
+// its caller may change it as soon as its context ends. The round may still be held.
 func (r *replica) scheduleQueued() {
 	if r.proposals.queue.hasLong {
 		r.appendQueued()

@@ -19,7 +19,7 @@ func TestCallerMayChangeAQueuedCommandAfterItsContextEnds(t *testing.T) {
 			applied = append(applied, entry.Command)
 			return nil
 		}
-		applyGroup(n, machine) // the batching window stays open
+		applyGroup(n, machine) // the next round stays held
 		for i, length := range []int{1, longCommand - 1, longCommand, longCommand, 2, 3 * longCommand} {
 			command := bytes.Repeat([]byte{byte(i + 1)}, length)
 			proposed = append(proposed, bytes.Clone(command))

@@ -19,7 +19,12 @@ type reads struct {
 	id       uint64        // of its latest attempt
 	retry    alarm         // when to repeat that request
 	pause    time.Duration // before the next attempt, if the transport reports a loss
+	// needNoRound is true if the latest request had its index immediately, as with a lease or a sole voter.
+	needNoRound bool
 }
+
+// isDue reports whether calls wait for the next round, and not for the request in flight.
+func (rs *reads) isDue() bool { return rs.next != nil && (rs.inFlight == nil || rs.inFlight.isCheck) }
 
 // readGroup is the Read calls that share a ReadIndex request.
 type readGroup struct {
@@ -27,6 +32,22 @@ type readGroup struct {
 	done    chan struct{} // closed when it has
 	waiting int           // calls that were not canceled
 	isCheck bool          // the health check made the group, and no call waits for it
+
+	isReleased bool // done is closed, and the waiting calls count as resuming
+}
+
+// calls returns the number of waiting calls. g may be nil.
+func (g *readGroup) calls() int {
+	if g == nil {
+		return 0
+	}
+	return g.waiting
+}
+
+func (g *readGroup) release(next *round) {
+	next.resumingReaders.Add(int64(g.waiting))
+	g.isReleased = true
+	close(g.done)
 }
 
 // Read makes a linearizable read possible: it waits until this server's FSM has applied every
@@ -46,11 +67,23 @@ func (n *Node) Read(ctx context.Context) error {
 	}
 	select {
 	case <-group.done:
-		return nil
 	case <-ctx.Done():
+		err = n.leaveRead(ctx, group)
 	case <-n.replica.done:
+		err = n.leaveRead(ctx, group)
 	}
+	if err == nil {
+		n.resume(int(n.replica.round.resumingReaders.Add(-1)))
+	}
+	return err
+}
+
+// leaveRead takes a call out of its group and returns the reason, unless the group has been released meanwhile.
+func (n *Node) leaveRead(ctx context.Context, group *readGroup) error {
 	return n.locked(func(r *replica) error {
+		if group.isReleased {
+			return nil
+		}
 		if group.waiting--; group.waiting == 0 {
 			r.reads.indexed = slices.DeleteFunc(r.reads.indexed, func(g *readGroup) bool { return g == group })
 		}
@@ -66,16 +99,18 @@ func (r *replica) addRead() *readGroup {
 	}
 	group := rs.next
 	group.waiting++
-	if rs.inFlight == nil || rs.inFlight.isCheck {
-		r.requestNextRead()
+	if rs.isDue() && (group.waiting == 1 || r.round.crowd.isWaiting) {
+		if rs.needNoRound {
+			r.requestNextRead()
+		}
 		r.schedule()
 	}
 	return group
 }
 
-// startCheckRead requests a read index for the health check, unless a request is in flight.
+// startCheckRead requests a read index for the health check, unless a request is in flight or due.
 func (r *replica) startCheckRead() {
-	if rs := &r.reads; rs.inFlight == nil && r.mayCheckRead() {
+	if rs := &r.reads; rs.inFlight == nil && rs.next == nil && r.mayCheckRead() {
 		rs.next = &readGroup{isCheck: true}
 		r.requestNextRead()
 	}
@@ -106,8 +141,9 @@ func (r *replica) requestReadIndex() {
 		return
 	}
 	r.reads.retry = alarmIn(now, r.electionTimeout/4)
-	r.writer.isUrgent = true
 	r.record(step)
+	r.reads.needNoRound = r.reads.inFlight == nil
+	r.writer.isUrgent = r.writer.isUrgent || !r.reads.needNoRound
 }
 
 // repeatReadSoon follows the loss of a request, or a change of the leader. The first repetition is
@@ -142,13 +178,16 @@ func (r *replica) takeReadIndexes() {
 		switch group := rs.inFlight; {
 		case group == nil || result.Read < rs.firstID || result.Read > rs.id:
 		case result.HasIndex != 0:
+			if !rs.needNoRound && !group.isCheck {
+				r.round.noteEnd(r.timer.elapsed, &r.proposals, rs)
+			}
 			group.index, rs.pause = result.Index, 0
 			if group.waiting > 0 && group.index <= r.applier.applied {
-				close(group.done)
+				group.release(&r.round)
 			} else if group.waiting > 0 {
 				rs.indexed = append(rs.indexed, group)
 			}
-			r.requestNextRead()
+			rs.inFlight, rs.retry = nil, 0
 		case !group.isCheck:
 			rs.retry = alarmIn(milliseconds(r.timer.elapsed), leaderlessRetry)
 		}
@@ -156,11 +195,11 @@ func (r *replica) takeReadIndexes() {
 }
 
 // complete releases the reads whose index is applied.
-func (rs *reads) complete(applied uint64) {
+func (rs *reads) complete(applied uint64, next *round) {
 	left := rs.indexed[:0]
 	for _, group := range rs.indexed {
 		if group.index <= applied {
-			close(group.done)
+			group.release(next)
 		} else {
 			left = append(left, group)
 		}

@@ -55,8 +55,11 @@ func (r *replica) now() uint64 {
 
 // nextTick returns when the core gets its next tick. Ticks wait during a write, because they
 // produce a batch. The exception is a leader whose write has stalled: it needs them to step down.
+// A tick also waits a little for a held round, which then carries the commit index without a message of its own.
 func (r *replica) nextTick() uint64 {
 	switch {
+	case !r.writer.isBusy && r.round.limit != 0 && r.state.Role == core.Leader:
+		return sum(r.timer.deadline, milliseconds(r.grid()))
 	case !r.writer.isBusy:
 		return r.timer.deadline
 	case r.state.Role == core.Leader:
@@ -69,7 +72,7 @@ func (r *replica) nextTick() uint64 {
 // deadline, and then cost no timer operation.
 func (r *replica) arm() {
 	t := &r.timer
-	next := min(r.nextTick(), r.proposals.window.at(), r.early.alarm.at(), r.early.more.at(),
+	next := min(r.nextTick(), r.round.limit.at(), r.early.alarm.at(), r.early.more.at(),
 		r.reads.retry.at(), r.snapshots.retry.at(), r.health.check.at(), r.health.followUp.at())
 	if next >= t.armed || r.err != nil {
 		return
@@ -134,7 +137,7 @@ func (r *replica) onTimer() (requests []core.Message, sender string) {
 
 // tick fires the other alarms, and gives the core its tick if that is due.
 func (r *replica) tick(now uint64) {
-	if r.proposals.window.fire(now) {
+	if r.round.limit.fire(now) {
 		r.writer.isUrgent = true
 	}
 	if r.snapshots.endPause(now) {

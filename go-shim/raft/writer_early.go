@@ -26,7 +26,8 @@ type earlyState struct {
 // election timeout the disk counts as hung: the leader falls silent, so that it is replaced.
 func (r *replica) maySendEarly() bool {
 	w := &r.writer
-	return r.early.isDue && !r.early.isSending && r.isService && r.err == nil && w.isBusy &&
+	isDue := r.early.isDue || r.reads.isDue() && r.state.Role == core.Leader
+	return isDue && !r.early.isSending && r.isService && r.err == nil && w.isBusy &&
 		r.timer.elapsed-w.busySince < r.electionTimeout/2 && r.addresses.AreUsable() && !r.isSavingClusterID()
 }
 
@@ -60,6 +61,9 @@ func (r *replica) takeEarly() (requests []core.Message, sender string) {
 	}
 	if !r.early.alarm.fire(now) || !r.maySendEarly() || r.writer.batch.isUnsent.Load() {
 		return nil, ""
+	}
+	if r.reads.isDue() {
+		r.requestNextRead()
 	}
 	requests, step, err := r.core.Early(now)
 	switch err {

@@ -1,0 +1,53 @@
+package raft
+
+import (
+	"testing"
+	"time"
+)
+
+// waitingShare simulates a minute of rounds of 1 ms, and returns the share of that time in which a round waited. Each
+// round ends with inProgress calls, of which waiting have arrived during it. Then returning calls arrive, 1 ms later.
+func waitingShare(inProgress, waiting, returning int) float64 {
+	var c crowd
+	var now, waited time.Duration
+	for now < time.Minute {
+		now += time.Millisecond
+		c.noteEnd(now, inProgress, waiting)
+		calls := max(waiting, 1)
+		if c.isIncomplete(calls) && c.waits(now) {
+			wait := time.Millisecond
+			if calls = waiting + returning; c.isIncomplete(calls) {
+				wait = holdMax
+			}
+			now, waited = now+wait, waited+wait
+		}
+		c.noteBegin(now, calls)
+	}
+	return waited.Seconds() / now.Seconds()
+}
+
+func TestRoundsWaitOnlyForCallersThatReturn(t *testing.T) {
+	const rarely = 1.1 / restFactor
+	for name, load := range map[string]struct {
+		inProgress, waiting, returning int
+		least, most                    float64
+	}{
+		"clients that wait for their replies": {64, 0, 64, 0.49, 0.51},
+		"with a few other calls":              {68, 4, 64, 0.49, 0.51},
+		"two clients":                         {2, 0, 2, 0, 0},
+		"independent callers":                 {16, 8, 8, 0.001, rarely},
+		"calls that trickle in":               {3, 0, 3, 0.001, rarely},
+		"a burst, and then one call":          {10, 0, 1, 0.001, rarely},
+	} {
+		if share := waitingShare(load.inProgress, load.waiting, load.returning); share < load.least || share > load.most {
+			t.Errorf("%s: rounds wait for %.3f of the time, want %v to %v", name, share, load.least, load.most)
+		}
+	}
+}
+
+func TestCallAfterAPauseDoesNotWaitForAnEarlierCrowd(t *testing.T) {
+	var c crowd
+	if c.noteEnd(time.Second, 64, 0); c.waits(time.Second + holdMax) {
+		t.Error("the round waits")
+	}
+}
