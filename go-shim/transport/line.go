@@ -48,7 +48,7 @@ type line struct {
 	mu         sync.Mutex
 	closed     bool
 	isDraining bool    // it closes when no request waits
-	outbox     *outbox // of the present connection; nil if there is none, and nobody makes one
+	outbox     *outbox // of the present connection; nil unless one is open or being dialed
 	rest       time.Duration
 	notBefore  time.Time
 	failure    error // why the latest connection ended
