@@ -3,8 +3,9 @@ package raft
 import "time"
 
 const (
-	// crowdMin is the number of concurrent calls from which a round waits for their callers.
-	crowdMin = 3
+	// A round waits for callers only after crowdRounds rounds in a row have each had crowdMin calls in progress.
+	// Occasional independent calls hardly ever do that, so they pay for no guess.
+	crowdMin, crowdRounds = 3, 8
 	// callsPerRound is how many calls must join a round for a wait as long as a round to pay off.
 	callsPerRound = 4
 	// After a useless wait, rounds do not wait for restFactor times as long, so such waits take about 1 % of the time.
@@ -19,6 +20,7 @@ const (
 type crowd struct {
 	beganAt   time.Duration // the latest round
 	size      int           // the calls in progress when it ended
+	rounds    int           // in a row that have had crowdMin calls, up to crowdRounds
 	worth     time.Duration // the longest wait for them that pays off
 	hasEnded  bool          // no round has begun since
 	endedAt   time.Duration // when that was
@@ -38,12 +40,16 @@ func (c *crowd) noteEnd(now time.Duration, inProgress, waiting int) {
 		c.rest(now)
 	}
 	c.size, c.hasEnded, c.endedAt, c.waited = inProgress, true, now, 0
+	c.rounds = min(c.rounds+1, crowdRounds)
+	if inProgress < crowdMin {
+		c.rounds = 0
+	}
 	c.worth = min(now-c.beganAt, holdMax) * time.Duration(inProgress) / callsPerRound
 }
 
 // isIncomplete reports whether calls of the crowd are missing.
 func (c *crowd) isIncomplete(waiting int) bool {
-	return c.hasEnded && c.size >= crowdMin && waiting < c.size
+	return c.hasEnded && c.rounds == crowdRounds && waiting < c.size
 }
 
 // waits reports whether the next round waits for the missing calls, and begins that wait.

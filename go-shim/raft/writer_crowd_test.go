@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 )
@@ -49,5 +50,36 @@ func TestCallAfterAPauseDoesNotWaitForAnEarlierCrowd(t *testing.T) {
 	var c crowd
 	if c.noteEnd(time.Second, 64, 0); c.waits(time.Second + holdMax) {
 		t.Error("the round waits")
+	}
+}
+
+// Calls arrive at random, and a round takes half of their mean distance.
+func TestOccasionalIndependentCallsHardlyEverWait(t *testing.T) {
+	const meanPause, round = time.Millisecond, time.Millisecond / 2
+	random := rand.New(rand.NewPCG(1, 2))
+	var c crowd
+	var now, arrival time.Duration
+	var calls, delayed, waiting int
+	arriveUntil := func(end time.Duration) {
+		for now = end; arrival <= now; arrival += time.Duration(random.ExpFloat64() * float64(meanPause)) {
+			waiting++
+		}
+	}
+	for now < time.Minute {
+		if waiting == 0 {
+			arriveUntil(arrival)
+		}
+		for c.isIncomplete(waiting) && c.waits(now) {
+			delayed += waiting
+			arriveUntil(min(arrival, now+holdMax))
+		}
+		c.noteBegin(now, waiting)
+		served := waiting
+		calls, waiting = calls+served, 0
+		arriveUntil(now + round)
+		c.noteEnd(now, served+waiting, waiting)
+	}
+	if delayed > calls/2000 {
+		t.Errorf("%d of %d calls have waited for others", delayed, calls)
 	}
 }

@@ -224,7 +224,7 @@ func TestReadsWaitForTheNextRoundUnlessTheSaveIsSlow(t *testing.T) {
 func TestRoundWaitsForAsManyReadersAsTheLastOneHad(t *testing.T) {
 	onConfirmer(t, func(c *confirmer, _ *host, _ chan struct{}) {
 		c.input(func() {}) // a service would ask the core for its members at this change of role
-		c.input(func() { c.node.replica.isService = true })
+		c.input(func() { c.node.replica.isService, c.node.replica.round.crowd.rounds = true, crowdRounds })
 		for range crowdMin {
 			c.read()
 		}
