@@ -75,8 +75,12 @@ func (s *server) view(stats *raft.Stats) leaderView {
 }
 
 // master decides which member comes first in CLUSTER SLOTS. Clients give up on an empty table, so it names one even
-// without a leader. That server replies CLUSTERDOWN or MOVED to their next command. A lost learner must not keep
-// clients from a healthy cluster, so it names a voter, unless it cannot tell which of them run.
+// without a leader. That server replies CLUSTERDOWN or MOVED to their next command.
+//
+// A voter without a leader names itself. A lost learner must not keep clients from a healthy cluster, so it names a
+// voter, if possible one that replies. A voter counts as down if another program or server replies at its client
+// address. The learner names itself if all voters are down in that sense, or if it could not reach their client
+// addresses while there was a leader, as behind a firewall.
 func (v leaderView) master(own uint64, members []raft.Member) uint64 {
 	self, _ := nodetypes.FindMember(members, own)
 	voter := slices.IndexFunc(members, func(m raft.Member) bool { return !m.Learner && !slices.Contains(v.down, m.ID) })
