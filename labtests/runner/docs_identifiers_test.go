@@ -151,7 +151,7 @@ func TestDocumentsShowTestedCode(t *testing.T) {
 	for page, program := range map[string]string{
 		"README.md": "go-shim/example/words/readme_test.go",
 		"docs/service.md": "go-shim/example/locks/locks.go go-shim/example/locks/api.go " +
-			"go-shim/example/locks/main.go go-shim/example/locks/locks_test.go",
+			"go-shim/example/locks/main.go go-shim/example/locks/locks_test.go go-shim/example/locks/worker_test.go",
 		"docs/reference/go-service.md": "go-shim/example/words/readme_test.go go-shim/example/words/recipes_test.go " +
 			"go-shim/example/sharedport/main.go",
 		"docs/node.md":                "go-shim/example/words/readme_test.go",

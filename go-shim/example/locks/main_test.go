@@ -97,6 +97,9 @@ func TestProcessesAgreeAfterARestartAndALostDisk(t *testing.T) {
 	start(1, "2")
 	third := start(2, "3")
 	await(t, "POST", web[0]+"/cluster/init")
+	for _, address := range web {
+		await(t, "GET", address+"/health")
+	}
 	await(t, "POST", web[0]+"/locks/door?owner=a&ttl=500ms")
 	var granted lock
 	if err := json.Unmarshal(await(t, "POST", web[1]+"/locks/door?owner=b&ttl=1h"), &granted); err != nil {
