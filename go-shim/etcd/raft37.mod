@@ -1,6 +1,6 @@
 module pontoon.dev/go-shim/etcd
 
-go 1.26
+go 1.27
 
 require (
 	go.etcd.io/raft/v3 v3.7.0 // its raftpb, tracker and quorum; its Raft is what this module replaces

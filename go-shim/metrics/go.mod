@@ -1,6 +1,6 @@
 module pontoon.dev/go-shim/metrics
 
-go 1.25.0
+go 1.27
 
 require (
 	// What Go services tell Prometheus with.
@@ -19,7 +19,7 @@ require (
 	github.com/prometheus/procfs v0.16.1 // indirect
 	go.yaml.in/yaml/v2 v2.4.2 // indirect
 	golang.org/x/sys v0.47.0 // indirect
-	golang.org/x/text v0.28.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 	google.golang.org/protobuf v1.36.8 // indirect
 )
 

@@ -1,9 +1,6 @@
 module pontoon.dev/inject
 
-go 1.22
-
-// For work on this module with an older Go: its tests need testing/synctest.
-toolchain go1.25.0
+go 1.27
 
 // labrun compiles this module into a student's tests, which must download nothing.
 require pontoon.dev/go-shim v0.0.0

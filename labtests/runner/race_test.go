@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Timers that are due at once, set by several goroutines, crash an unpatched race
+// Timers that are due at once, set by several goroutines, must not crash the race
 // detector in virtual time without a seed. A real race is reported with a seed, too.
 func TestRaceDetectorWithTimersThatAreDue(t *testing.T) {
 	t.Parallel()

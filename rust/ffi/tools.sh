@@ -2,18 +2,16 @@
 # tools.sh [go|rust]: checks the tools that Pontoon's library needs, or only the named one.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-go=${GO:-go} install_go="install Go 1.25 or later from https://go.dev/dl"
+go=${GO:-go} install_go="install Go 1.27 or later from https://go.dev/dl"
 command -v "$go" >/dev/null || { echo "Go is missing: $install_go, so that go is on PATH." >&2; exit 2; }
 . rust/ffi/platform.sh
 instead_of_musl="build a static binary on a system with glibc, which also runs on Alpine (docs/install.md)"
 
 check_go() {
   local version minor='^go1\.([0-9]+)'
-  # In labrun's module, Go 1.21 to 1.24 download a newer toolchain if GOTOOLCHAIN allows it.
-  version=$(cd labtests/runner && GO111MODULE=on "$go" env GOVERSION) || version=$(GOTOOLCHAIN=local "$go" env GOVERSION)
-  if [[ ${version:-go1.0} =~ $minor ]]; then
-    [ "${BASH_REMATCH[1]}" -ge 21 ] || fail "${version:-Go} is too old: $install_go."
-    [ "${BASH_REMATCH[1]}" -ge 25 ] || fail "$version is too old: $install_go, or set GOTOOLCHAIN=auto to let go download it."
+  version=$(cd / && "$go" env GOVERSION) # no go.mod applies there, so go downloads no toolchain for one
+  if [[ ${version:-go1.0} =~ $minor ]] && [ "${BASH_REMATCH[1]}" -lt 27 ]; then
+    fail "${version:-Go} is too old: $install_go."
   fi
 }
 

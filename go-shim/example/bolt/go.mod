@@ -1,6 +1,6 @@
 module pontoon.dev/go-shim/example/bolt
 
-go 1.25.0
+go 1.27
 
 require (
 	// The embedded database that holds the example's state.
@@ -10,7 +10,7 @@ require (
 
 require (
 	golang.org/x/sys v0.47.0 // indirect
-	golang.org/x/text v0.22.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 )
 
 replace pontoon.dev/go-shim => ../../

@@ -52,7 +52,4 @@
 //
 // The build tag pontoon_none leaves the library out, and with it cgo: for programs
 // that use the packages above Raft with a Raft of their own. Make fails then.
-//
-// The directives in noescape.go need a Go 1.24 toolchain or later. The language
-// version is Go 1.22.
 package core

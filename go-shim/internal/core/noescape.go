@@ -1,11 +1,10 @@
-//go:build cgo && !pontoon_none && go1.24
+//go:build cgo && !pontoon_none
 
 package core
 
 // These directives let the frequent calls keep their arguments and outputs on the stack. cgo needs
 // both for that. Without them, each call allocates: see BenchmarkCommit and
 // TestCrossingsDoNotAllocate. A function that is not listed works in the same way, only slower.
-// Go before 1.24 rejects the directives.
 
 /*
 #cgo noescape pontoon_tick

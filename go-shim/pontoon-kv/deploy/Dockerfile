@@ -1,8 +1,8 @@
 # The image that kubernetes.yaml names. It has one static binary and no shell. In the repository's root, run:
 #   docker build -f go-shim/pontoon-kv/deploy/Dockerfile -t pontoon-kv:0.3.0 .
-FROM golang:1.26-trixie AS go
+FROM golang:1.27-trixie AS go
 
-FROM rust:1.95-trixie AS build
+FROM rust:1.100-trixie AS build
 COPY --from=go /usr/local/go /usr/local/go
 ENV PATH=/usr/local/go/bin:$PATH
 WORKDIR /pontoon

@@ -1,7 +1,5 @@
 // Package rafttest runs clusters of real raft.Nodes in one process, for tests. The clusters use a
-// simulated clock ("virtual time"), so waiting takes no real time. The package needs Go 1.25. A
-// module whose go.mod names a version before 1.23 also needs the line "//go:debug asynctimerchan=0"
-// in a test file.
+// simulated clock ("virtual time"), so waiting takes no real time.
 //
 // [Check] tests an FSM: it runs random commands during random faults, and fails if replicas diverge
 // or a snapshot restores the wrong state. It simulates an hour in a few seconds. [Run] creates a

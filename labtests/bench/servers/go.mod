@@ -1,6 +1,6 @@
 module pontoon.dev/bench/servers
 
-go 1.26.0
+go 1.27
 
 require (
 	github.com/hashicorp/go-hclog v1.6.3

@@ -14,7 +14,7 @@
 //
 // A test in which no call into the code under test returns any more is stopped early: see [Enter].
 //
-// The package needs Go 1.25 or later and the linker flag -checklinkname=0.
+// The package needs the linker flag -checklinkname=0.
 //
 // The API is for labrun and the labs, and can change in any release.
 package clock

@@ -2,8 +2,6 @@
 
 //go:build selftest
 
-//go:debug asynctimerchan=0
-
 package labrpc
 
 // The rules of the network, exact in virtual time: inside a synctest bubble a

@@ -1,6 +1,6 @@
 module pontoon.dev/go-shim/internal/test/operatorsearch
 
-go 1.25.0
+go 1.27
 
 require (
 	// Generates the plans and shrinks the ones that fail.
@@ -8,6 +8,6 @@ require (
 	pontoon.dev/go-shim v0.0.0
 )
 
-require golang.org/x/text v0.22.0 // indirect
+require golang.org/x/text v0.45.0 // indirect
 
 replace pontoon.dev/go-shim => ../../../

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 // Package entry connects the conformance scenarios to a lab's test binary. labrun, Pontoon's test
 // runner, adds a test to the student's Raft package, and that test calls [RunLab]. It also inserts a
 // call of [Call] into labrpc, the lab's RPC package.

@@ -33,13 +33,13 @@ func inRepository(env []string, args ...string) (string, error) {
 func TestUnusableRustIsNamedAndDoesNotBlockInstall(t *testing.T) {
 	const gnu, musl = "x86_64-unknown-linux-gnu", "x86_64-unknown-linux-musl"
 	for _, c := range []struct{ version, host, cfg, flags, message string }{
-		{version: "1.63.0", host: gnu, message: "Rust 1.63 is too old: install 1.89"},
-		{version: "1.88.1", host: gnu, message: "Rust 1.88 is too old"},
-		{version: "1.89.0", host: gnu},
-		{version: "1.100.0-nightly", host: gnu},
-		{version: "1.95.0", host: musl, cfg: "crt-static", message: "is for musl"},
-		{version: "1.95.0", host: musl, cfg: "crt-static", flags: "-Ctarget-feature=-crt-static"},
-		{version: "1.95.0", host: "x86_64-alpine-linux-musl"},
+		{version: "1.63.0", host: gnu, message: "Rust 1.63 is too old: install 1.100"},
+		{version: "1.99.1", host: gnu, message: "Rust 1.99 is too old"},
+		{version: "1.100.0", host: gnu},
+		{version: "1.101.0-nightly", host: gnu},
+		{version: "1.100.1", host: musl, cfg: "crt-static", message: "is for musl"},
+		{version: "1.100.1", host: musl, cfg: "crt-static", flags: "-Ctarget-feature=-crt-static"},
+		{version: "1.100.1", host: "x86_64-alpine-linux-musl"},
 	} {
 		env := []string{fakeRust(t, c.version, c.host, c.cfg), "RUSTFLAGS=" + c.flags, "CARGO_HOME=" + t.TempDir()}
 		isUsable := c.message == ""

@@ -94,14 +94,3 @@ func watchLock(lock string) string {
 }
 
 func watchUnlock(lock string) string { return watched("pontoonruntime.PontoonLock(" + lock + ", 2)") }
-
-// raceEdits keep the race detector of Go 1.25 and 1.26 from crashing in a bubble without a seed.
-//
-// These versions run all timers of a bubble in one context of the race detector, and run a
-// timer that is already due on the thread that sets or reads it. Two threads can then use that
-// context concurrently, which corrupts it. With the edits such a timer runs in the context of
-// its processor, as it does in real time and in Go 1.27.
-var raceEdits = []edit{
-	{"runtime/time.go", "if bubble == nil {\n\t\t\ttsLocal = ", "if bubble == nil || gp.m.curg != bubble.root {\n\t\t\ttsLocal = "},
-	{"runtime/time.go", "if bubble == nil {\n\t\t\tgp.racectx = ", "if bubble == nil || gp.m.curg != bubble.root {\n\t\t\tgp.racectx = "},
-}

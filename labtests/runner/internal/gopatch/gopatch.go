@@ -1,6 +1,5 @@
-// Package gopatch holds all changes that labrun makes to Go's runtime and standard library:
-// the seeded scheduler, and a fix for the race detector. They reach the compiler through an
-// overlay, so the Go installation is never written to.
+// Package gopatch holds the changes that labrun makes to Go's runtime and standard library for
+// seeded runs. They reach the compiler through an overlay, so the Go installation is never written to.
 package gopatch
 
 import (
@@ -25,20 +24,6 @@ func Seeds(goRoot string) (Files, error) {
 	files := Files{filepath.Join(goRoot, "src", "runtime", "pontoon_replay.go"): scheduler}
 	if err := files.apply(goRoot, seedEdits); err != nil {
 		return nil, err
-	}
-	return files, nil
-}
-
-// Race returns the patch that -race needs in virtual time without a seed, which may be empty.
-// Seeded runs do not need it, because they have one thread.
-func Race(goRoot string) (Files, error) {
-	files := Files{}
-	text, err := os.ReadFile(filepath.Join(goRoot, "src", "runtime", "time.go"))
-	fixed := strings.Count(string(text), "gp.racectx = gp.m.p.ptr().timers.raceCtx") == 1 && !strings.Contains(string(text), "bubble.timers.raceCtx")
-	if err != nil || !fixed {
-		if err := files.apply(goRoot, raceEdits); err != nil {
-			return nil, err
-		}
 	}
 	return files, nil
 }

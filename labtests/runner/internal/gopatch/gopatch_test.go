@@ -15,19 +15,17 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 )
 
-func TestPatchesFitTheGoInUse(t *testing.T) {
-	for _, patch := range []func(string) (Files, error){Seeds, Race} {
-		files, err := patch(gotool.Root("go"))
-		if err != nil {
-			t.Fatal(err)
+func TestPatchFitsTheGoInUse(t *testing.T) {
+	files, err := Seeds(gotool.Root("go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for path, text := range files {
+		if _, err := parser.ParseFile(token.NewFileSet(), path, text, 0); err != nil {
+			t.Error(err)
 		}
-		for path, text := range files {
-			if _, err := parser.ParseFile(token.NewFileSet(), path, text, 0); err != nil {
-				t.Error(err)
-			}
-			if old, err := os.ReadFile(path); err == nil && strings.Count(string(old), "\n") != strings.Count(text, "\n") {
-				t.Errorf("the patch moves lines of %s", path)
-			}
+		if old, err := os.ReadFile(path); err == nil && strings.Count(string(old), "\n") != strings.Count(text, "\n") {
+			t.Errorf("the patch moves lines of %s", path)
 		}
 	}
 }
@@ -74,20 +72,19 @@ func TestOtherRuntimeIsRejected(t *testing.T) {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		t.Fatal(err)
 	}
+	file := filepath.Join(dir, "proc.go")
 	for _, text := range []string{"", "\tgcenable()\n\tgcenable()\n"} {
-		for file, patch := range map[string]func(string) (Files, error){"proc.go": Seeds, "time.go": Race} {
-			if err := os.WriteFile(filepath.Join(dir, file), []byte(text), 0o666); err != nil {
-				t.Fatal(err)
-			}
-			if files, err := patch(root); files != nil || err == nil || !strings.Contains(err.Error(), "does not fit this Go: "+filepath.Join(dir, file)) {
-				t.Errorf("%s with %q: %v", file, text, err)
-			}
+		if err := os.WriteFile(file, []byte(text), 0o666); err != nil {
+			t.Fatal(err)
+		}
+		if files, err := Seeds(root); files != nil || err == nil || !strings.Contains(err.Error(), "does not fit this Go: "+file) {
+			t.Errorf("with %q: %v", text, err)
 		}
 	}
 }
 
 func TestDownloadedToolchainIsLinked(t *testing.T) {
-	cache, downloaded := t.TempDir(), filepath.Join(t.TempDir(), "toolchain@v0.0.1-go1.25.0.linux-amd64")
+	cache, downloaded := t.TempDir(), filepath.Join(t.TempDir(), "toolchain@v0.0.1-go1.27.0.linux-amd64")
 	if root, err := Root("/usr/lib/go", cache); root != "/usr/lib/go" || err != nil {
 		t.Errorf("an installed Go: %s, %v", root, err)
 	}

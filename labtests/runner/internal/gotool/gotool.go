@@ -22,9 +22,8 @@ func Find(dir string) (string, error) {
 // FindGo returns the path of the go command that builds the code in dir. An error
 // is one line that says what to install or to change.
 //
-// It selects the toolchain as go test in dir would, but at least Go 1.25, which go
-// downloads if GOTOOLCHAIN allows that. If the result is not the go on PATH, FindGo
-// puts it first on this process's PATH, so that the lab's scripts and tests use it
+// It selects the toolchain as go test in dir would. If the result is not the go on PATH,
+// FindGo puts it first on this process's PATH, so that the lab's scripts and tests use it
 // too. The choice is final: run the command with GOTOOLCHAIN=local.
 func FindGo(dir string) (string, error) {
 	selected, err := selectToolchain(dir)

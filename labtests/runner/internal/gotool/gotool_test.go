@@ -39,11 +39,11 @@ func TestFind(t *testing.T) {
 		"no go":          {map[string]string{"cc": ""}, "go is not on PATH: install", false},
 		"go fails":       {map[string]string{"go": "exit 3"}, "env failed", false},
 		"go says nought": {map[string]string{"go": "echo hello"}, "did not print valid JSON", false},
-		"too old":        {map[string]string{"go": goEnv("go1.24.9", "1", "cc"), "cc": ""}, "is go1.24.9, which is too old: install Go 1.25", false},
-		"just new":       {map[string]string{"go": goEnv("go1.25", "1", "cc"), "cc": ""}, "", true},
+		"too old":        {map[string]string{"go": goEnv("go1.26.8", "1", "cc"), "cc": ""}, "is go1.26.8, which is too old: install Go 1.27", false},
+		"just new":       {map[string]string{"go": goEnv("go1.27", "1", "cc"), "cc": ""}, "", true},
 		"development":    {map[string]string{"go": goEnv("devel go1.28-abc Tue", "1", "cc -m64"), "cc": ""}, "", true},
-		"no compiler":    {map[string]string{"go": goEnv("go1.26.1", "0", "gcc")}, `C compiler "gcc" is not on PATH`, true},
-		"cgo off":        {map[string]string{"go": goEnv("go1.26.1", "0", "gcc"), "gcc": ""}, "unset CGO_ENABLED or set it to 1", true},
+		"no compiler":    {map[string]string{"go": goEnv("go1.27.1", "0", "gcc")}, `C compiler "gcc" is not on PATH`, true},
+		"cgo off":        {map[string]string{"go": goEnv("go1.27.1", "0", "gcc"), "gcc": ""}, "unset CGO_ENABLED or set it to 1", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fakePath(t, c.scripts)

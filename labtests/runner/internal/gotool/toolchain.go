@@ -14,11 +14,10 @@ import (
 )
 
 const (
-	oldest     = "go1.25"   // the first Go with testing/synctest
-	downloaded = "go1.25.0" // what labrun's go.mod asks for, so that one download serves both
-	switching  = "go1.21"   // the first Go that can switch to another toolchain
-
-	installGo = "install Go 1.25 or later from https://go.dev/dl"
+	// Oldest is the first version of Go that builds Pontoon's modules.
+	Oldest = "go1.27"
+	// InstallGo is the advice for a Go that is missing or too old.
+	InstallGo = "install Go 1.27 or later from https://go.dev/dl"
 )
 
 // toolchain is a go command and its settings.
@@ -27,46 +26,34 @@ type toolchain struct {
 	GOVERSION, GOROOT, GOTOOLCHAIN, CGO_ENABLED, CC string
 }
 
-// olderThan is false for a development version, "devel go1.27-...". Go before 1.16
+// isTooOld is false for a development version, "devel go1.28-...". Go before 1.16
 // reports no version.
-func (t toolchain) olderThan(other string) bool {
+func (t toolchain) isTooOld() bool {
 	release, _, _ := strings.Cut(t.GOVERSION, " ")
-	return release == "" || version.IsValid(release) && version.Compare(release, other) < 0
-}
-
-func (t toolchain) tooOld(advice string) error {
-	return fmt.Errorf("%s is %s, which is too old: %s", t.path, cmp.Or(t.GOVERSION, "older than go1.16"), advice)
+	return release == "" || version.IsValid(release) && version.Compare(release, Oldest) < 0
 }
 
 // selectToolchain implements FindGo.
 func selectToolchain(dir string) (toolchain, error) {
 	path, err := exec.LookPath("go")
 	if err != nil {
-		return toolchain{}, errors.New("go is not on PATH: " + installGo)
+		return toolchain{}, errors.New("go is not on PATH: " + InstallGo)
 	}
 	// No go.mod applies in the root directory.
 	installed, err := query(path, "/", "GOTOOLCHAIN=local")
 	if err != nil {
 		return installed, err
 	}
-	if installed.olderThan(switching) {
-		return installed, installed.tooOld(installGo + ", first on PATH")
-	}
-	selected, err := query(path, "/")
+	selected, err := query(path, dir)
 	if err != nil {
 		return selected, err
 	}
-	var settings []string
-	if selected.olderThan(oldest) {
-		// The forms are auto, path, local and NAME, the last two with +auto or +path.
-		mode := selected.GOTOOLCHAIN[strings.LastIndex(selected.GOTOOLCHAIN, "+")+1:]
-		if mode != "auto" && mode != "path" {
-			return selected, selected.tooOld(fmt.Sprintf("%s, or let go download it: set GOTOOLCHAIN=auto instead of %s", installGo, selected.GOTOOLCHAIN))
+	if selected.isTooOld() {
+		advice := InstallGo
+		if !installed.isTooOld() {
+			advice = "set GOTOOLCHAIN=auto instead of " + selected.GOTOOLCHAIN
 		}
-		settings = []string{"GOTOOLCHAIN=" + downloaded + "+" + mode}
-	}
-	if selected, err = query(path, dir, settings...); err != nil {
-		return selected, err
+		return selected, fmt.Errorf("%s is %s, which is too old: %s", path, cmp.Or(selected.GOVERSION, "older than go1.16"), advice)
 	}
 	if selected.GOROOT == installed.GOROOT {
 		return selected, nil
@@ -91,10 +78,10 @@ func query(path, dir string, settings ...string) (toolchain, error) {
 	out, err := cmd.Output()
 	if err != nil {
 		reason := cmp.Or(strings.Join(strings.Fields(stderr.text.String()), " "), err.Error())
-		return found, fmt.Errorf("%s env failed (%s): %s", path, reason, installGo)
+		return found, fmt.Errorf("%s env failed (%s): %s", path, reason, InstallGo)
 	}
 	if err := json.Unmarshal(out, &found); err != nil {
-		return found, fmt.Errorf("%s env -json did not print valid JSON (%w): %s", path, err, installGo)
+		return found, fmt.Errorf("%s env -json did not print valid JSON (%w): %s", path, err, InstallGo)
 	}
 	return found, nil
 }

@@ -22,19 +22,15 @@ func TestToolchainSelection(t *testing.T) {
 		selected                  string // empty: the installed one
 		fails                     string
 	}{
-		{installed: "go1.26.1", setting: "auto"},
-		{installed: "go1.25.0", setting: "local"},
-		{installed: "go1.21.0", setting: "auto", selected: "go1.25.0"},
-		{installed: "go1.24.9", setting: "local+auto", selected: "go1.25.0"},
-		{installed: "go1.24.9", setting: "path", selected: "go1.25.0"},
-		{installed: "go1.26.1", setting: "go1.22.0+auto", selected: "go1.25.0"},
+		{installed: "go1.27.1", setting: "auto"},
+		{installed: "go1.27.0", setting: "local"},
 		{installed: "go1.24.9", setting: "go1.27.0", selected: "go1.27.0"},
-		{installed: "go1.26.1", setting: "auto", needs: "go1.27.1", selected: "go1.27.1"},
+		{installed: "go1.27.0", setting: "auto", needs: "go1.27.1", selected: "go1.27.1"},
 		{installed: "go1.24.9", setting: "auto", needs: "go1.27.1", selected: "go1.27.1"},
-		{installed: "go1.26.1", setting: "auto", needs: "go1.99.0", fails: "go: download go1.99.0: toolchain not available"},
-		{installed: "go1.24.9", setting: "local", fails: "set GOTOOLCHAIN=auto instead of local"},
-		{installed: "go1.26.1", setting: "go1.24.0", fails: "set GOTOOLCHAIN=auto instead of go1.24.0"},
-		{installed: "go1.20.14", setting: "auto", fails: "is go1.20.14, which is too old: install Go 1.25"},
+		{installed: "go1.27.1", setting: "auto", needs: "go1.99.0", fails: "go: download go1.99.0: toolchain not available"},
+		{installed: "go1.27.1", setting: "go1.26.0", fails: "set GOTOOLCHAIN=auto instead of go1.26.0"},
+		{installed: "go1.26.8", setting: "auto", fails: "is go1.26.8, which is too old: install Go 1.27"},
+		{installed: "go1.26.8", setting: "local", fails: "is go1.26.8, which is too old: install Go 1.27"},
 		{installed: "", setting: "auto", fails: "is older than go1.16"},
 	} {
 		t.Run(c.installed+","+c.setting+","+c.needs, func(t *testing.T) {

@@ -47,9 +47,7 @@ func (p *Program) Once(ctx context.Context, test string, settings ...string) Out
 			protocol.LimitEnv+"="+p.Limit.String(),
 			protocol.StillEnv+"="+cmp.Or(p.Still, 10*time.Second).String(),
 			protocol.WallEnv+"="+p.Wall.String(),
-			protocol.StatusEnv+"="+said.Name(),
-			// A bubble needs the timers of Go 1.23, which the lab's go line predates.
-			"GODEBUG="+godebug(os.Getenv("GODEBUG")))
+			protocol.StatusEnv+"="+said.Name())
 	}
 	if p.Debugger != nil {
 		if first, overran := p.rehearse(ctx, test, settings); overran {
@@ -142,11 +140,6 @@ func (o *Outcome) readReal(output []byte, probe string, err error, wall time.Dur
 	}
 	o.Clock, o.Probe = cmp.Or(clock, o.Wall), parseProbe(probe)
 	o.judge(how, err, wall)
-}
-
-// godebug adds to the user's setting; the last of a key counts.
-func godebug(own string) string {
-	return strings.TrimPrefix(own+",asynctimerchan=0", ",")
 }
 
 // What is kept of a test that prints without end, in bytes: its beginning, and

@@ -160,7 +160,7 @@ func jobOf(t *testing.T, text string, clock bool, tests ...string) (Job, *bytes.
 	dir := t.TempDir()
 	files := map[string]string{
 		"go.mod": "module 6.5840\n\ngo 1.15\n",
-		"go.work": fmt.Sprintf("go 1.25.0\n\ngodebug default=go1.15\n\nuse .\nuse %q\nuse %q\n", filepath.Join(root, "go-shim"),
+		"go.work": fmt.Sprintf("go 1.27\n\ngodebug default=go1.15\n\nuse .\nuse %q\nuse %q\n", filepath.Join(root, "go-shim"),
 			filepath.Join(root, "labtests", "inject")),
 		"raft.go":      "package raft\n",
 		"test_test.go": text,
@@ -465,14 +465,5 @@ func TestFilter(t *testing.T) {
 	}
 	if how, clock := verdict([]byte(in), "TestX"); how != Fail || clock != 100*time.Millisecond {
 		t.Errorf("got %s, %v", how, clock)
-	}
-}
-
-func TestGodebugKeepsTheUsersSetting(t *testing.T) {
-	if got := godebug(""); got != "asynctimerchan=0" {
-		t.Error(got)
-	}
-	if got := godebug("panicnil=1"); got != "panicnil=1,asynctimerchan=0" {
-		t.Error(got)
 	}
 }

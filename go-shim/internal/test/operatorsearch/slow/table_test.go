@@ -1,5 +1,3 @@
-//go:debug asynctimerchan=0
-
 package slow
 
 import (

@@ -14,8 +14,6 @@ import (
 	"pontoon.dev/labrun/internal/labtree"
 )
 
-const oldestGo = "go1.25.0"
-
 // goCommand is go as the student runs it in the checkout.
 type goCommand struct {
 	path string
@@ -43,8 +41,8 @@ func findGo(tree *labtree.Tree) (goCommand, error) {
 	ask := exec.Command("go", "env", "GOVERSION")
 	ask.Dir, ask.Env = tree.Raft, c.env
 	out, _ := ask.Output() // gotool.Find reports a go that is missing or broken
-	if own := strings.TrimSpace(string(out)); version.IsValid(own) && version.Compare(own, oldestGo) < 0 {
-		return c, fmt.Errorf("go test would use %s, and Pontoon needs %s or later: install a newer Go, or with Go 1.21 or later run go env -w GOTOOLCHAIN=%[2]s+auto", own, oldestGo)
+	if own := strings.TrimSpace(string(out)); version.IsValid(own) && version.Compare(own, gotool.Oldest) < 0 {
+		return c, fmt.Errorf("go test would use %s, which is too old: %s", own, gotool.InstallGo)
 	}
 	var err error
 	c.path, err = gotool.Find(tree.Raft)

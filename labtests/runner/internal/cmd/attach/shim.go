@@ -36,7 +36,7 @@ func shimPath(tree *labtree.Tree) string {
 type shimCopy struct {
 	tree      *labtree.Tree
 	from, dir string
-	language  string            // of go-shim, such as go1.22
+	language  string            // of go-shim, such as go1.27
 	files     map[string][]byte // by path
 	copied    map[string]bool   // packages, by their paths below from
 }

@@ -22,7 +22,6 @@ import (
 // session is one run of labrun test.
 type session struct {
 	*options
-	realTime
 	servers
 	tree     *labtree.Tree
 	base     overlay.Options // without instrumentation
@@ -36,6 +35,7 @@ type session struct {
 	work     string
 	goRoot   string            // GOROOT of a build with a patched standard library, or ""
 	seeds    *passes.Seeds     // nil if the runs have none
+	fallback once              // runs a test in real time; nil with -virtual
 	debugger []string          // the command of -debug
 	names    *strings.Replacer // of files in a copy of the tree: the user's; nil if there is none
 

@@ -146,7 +146,7 @@ func (s *session) loadScenarios(ctx context.Context, b *Binary, year int) (err e
 		return err
 	}
 	if b.Seeded {
-		err = s.patchGo(gopatch.Seeds)
+		err = s.patchGo()
 	}
 	if err == nil {
 		err = s.overlay.Pace()

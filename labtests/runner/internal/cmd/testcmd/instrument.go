@@ -63,7 +63,7 @@ func (s *session) compileInstrumented(ctx context.Context) (*virtual.Program, er
 	wanted := instruments{trace: s.traced(), virtual: !s.real, entry: true, seeds: !s.real && !s.noSeeds}
 	if _, err := gopatch.Seeds(gotool.Root(s.goPath)); err != nil && wanted.seeds {
 		if s.needsSeeds() != "" {
-			return nil, fmt.Errorf("%s: %w; use Go 1.25, 1.26 or 1.27", s.needsSeeds(), err)
+			return nil, fmt.Errorf("%s: %w; use Go 1.27", s.needsSeeds(), err)
 		}
 		wanted.seeds = false
 		fmt.Fprintf(os.Stderr, "labrun: seeds are off, because %v\n", err)

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"pontoon.dev/labrun/internal/cli"
-	"pontoon.dev/labrun/internal/gopatch"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/passes"
@@ -21,12 +20,6 @@ import (
 	"pontoon.dev/labrun/internal/seeds"
 	"pontoon.dev/labrun/internal/virtual"
 )
-
-// realTime is how a session in virtual time falls back to real time.
-type realTime struct {
-	fallback once   // nil with -virtual
-	obstacle string // why no test can run in virtual time, if that is known in advance
-}
 
 // addFiles adds to the package what runs each test in a process of its own.
 func (s *session) addFiles(seeded bool) error {
@@ -41,11 +34,9 @@ func (s *session) addFiles(seeded bool) error {
 		return err
 	}
 	if seeded {
-		if err := s.patchGo(gopatch.Seeds); err != nil {
+		if err := s.patchGo(); err != nil {
 			return err
 		}
-	} else if s.race {
-		s.patchForRace()
 	}
 	return s.overlay.Pace()
 }
@@ -67,9 +58,7 @@ func (s *session) runPasses(ctx context.Context) (err error) {
 		defer func() { err = cmp.Or(s.mergeProfiles(program.Profiles), err) }()
 	}
 	once := s.addInitFallback(program)
-	if s.real {
-		s.obstacle = "" // set by an attempt to compile for virtual time
-	} else if !s.virtual {
+	if !s.real && !s.virtual {
 		s.fallback = s.inits.wrapRealTime(s.inRealTime(program))
 	}
 	switch {
@@ -97,7 +86,7 @@ type once = func(ctx context.Context, test string, settings ...string) virtual.O
 func (s *session) runJob(ctx context.Context, once once) error {
 	job := &passes.Job{
 		Tests: s.sel.Names, Count: s.count, Jobs: s.jobs, Real: s.real, Apart: s.overlay.Tree.MapReduce() || s.overlay.Tree.Processes() && !s.given["real"], InOrder: s.overlay.Tree.MapReduce(), Verbose: s.verbose, Strict: s.strict, FailFast: s.failFast, Library: s.plugin != nil,
-		Pkg: s.pkg, GoRoot: cmp.Or(s.goRoot, gotool.Root(s.goPath)), Seeds: s.seeds, Verify: s.verify, Once: once, Fallback: s.fallback, Obstacle: s.obstacle,
+		Pkg: s.pkg, GoRoot: cmp.Or(s.goRoot, gotool.Root(s.goPath)), Seeds: s.seeds, Verify: s.verify, Once: once, Fallback: s.fallback,
 		Keeper: s.newKeeper(), GoTest: s.goTest(),
 		Out: s.results(), Err: os.Stderr, Screen: passes.NewScreen(os.Stderr), Checker: s.checker(ctx),
 	}

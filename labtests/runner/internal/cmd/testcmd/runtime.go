@@ -1,9 +1,7 @@
 package testcmd
 
 import (
-	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 
 	"pontoon.dev/labrun/internal/cli"
@@ -11,8 +9,8 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 )
 
-// patchGo adds a patch of Go's standard library to the overlay.
-func (s *session) patchGo(patch func(goRoot string) (gopatch.Files, error)) error {
+// patchGo adds the patch for seeded runs to the overlay.
+func (s *session) patchGo() error {
 	dir, err := cli.CacheDir()
 	if err != nil {
 		dir = s.work
@@ -24,24 +22,13 @@ func (s *session) patchGo(patch func(goRoot string) (gopatch.Files, error)) erro
 			return err
 		}
 	}
-	files, err := patch(root)
-	if err != nil || len(files) == 0 {
+	files, err := gopatch.Seeds(root)
+	if err != nil {
 		return err
 	}
 	maps.Copy(files, s.overlay.Patched)
 	s.overlay.Patched, s.goRoot = files, root
 	return nil
-}
-
-// patchForRace keeps the race detector from crashing in virtual time without seeds. If it
-// cannot, the tests run in real time, or with -virtual after a warning.
-func (s *session) patchForRace() {
-	switch err := s.patchGo(gopatch.Race); {
-	case err != nil && s.virtual:
-		fmt.Fprintf(os.Stderr, "labrun: %v: if a test crashes with SIGSEGV or a ThreadSanitizer error, use -real\n", err)
-	case err != nil:
-		s.obstacle = "the race detector can crash in virtual time, and " + err.Error()
-	}
 }
 
 // unoptimized returns the flag that keeps the variables of the lab's packages visible in Delve.
