@@ -1,7 +1,7 @@
 //! Replays every input that fuzzing found worth keeping or that ever failed.
 
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::{TARGETS, Target, is_violation};
 

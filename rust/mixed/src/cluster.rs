@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use pontoon_core::{Change, Membership, NodeId, Standing};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::history::{Counts, History};
 use crate::server::{Input, Packet, Server, Settings};

@@ -2,7 +2,7 @@
 //! some servers do not hear each other.
 
 use pontoon_core::Transition;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 use crate::dice::{between, chance};

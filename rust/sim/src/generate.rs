@@ -1,7 +1,7 @@
 //! Draws a plan from a seed.
 
 use pontoon_core::Profile;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 use crate::cluster::CrashPoint;

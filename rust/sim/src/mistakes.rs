@@ -1,6 +1,6 @@
 //! Draws an operator's mistakes with storage, for the runs in which servers have identities.
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 use crate::dice::between;

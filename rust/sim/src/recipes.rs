@@ -1,7 +1,7 @@
 //! Troubles that rarely come together by chance, as the paper's figures need
 //! them: several faults, one prepared by the other.
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 use crate::cluster::CrashPoint;

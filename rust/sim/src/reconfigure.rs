@@ -2,7 +2,7 @@
 //! members often and switches them off at the first moment (rules 88 to 91).
 
 use pontoon_core::{Config, Profile, Transition};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 use crate::changes;

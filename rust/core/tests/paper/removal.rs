@@ -4,7 +4,7 @@
 use pontoon_core::{Change, Config, Index, Message, NodeId, Raft, Role, Standing};
 use pontoon_testhost::{Batch, Group, Step, apply};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::kit::trio::{Trio, config};
 use crate::kit::{Server, append, server};

@@ -1,6 +1,6 @@
 use pontoon_core::{Bytes, Change, Entry, HardState, Payload};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::fuzzing;

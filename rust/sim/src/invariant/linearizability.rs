@@ -180,7 +180,7 @@ fn check_zones(key: usize, clusters: impl Iterator<Item = (u64, (u64, u64))>) ->
 mod tests {
     use super::*;
     use rand::rngs::SmallRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     /// By definition: some order of the operations that respects time explains
     /// every answer. Tries all of them.

@@ -123,7 +123,7 @@ impl fmt::Display for Seats {
 mod tests {
     use super::*;
     use rand::rngs::SmallRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     #[test]
     fn the_core_computes_the_same() {

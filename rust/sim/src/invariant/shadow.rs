@@ -63,8 +63,8 @@ impl Shadow {
         while same > 0 && self.get(same) != committed.get(same) {
             same -= 1;
         }
-        for at in same as usize + 1..=index as usize {
-            let link = committed.links[at];
+        let first = same as usize + 1;
+        for (at, &link) in (first..).zip(&committed.links[first..=index as usize]) {
             match self.links.get_mut(at) {
                 Some(mine) => *mine = link,
                 None => self.links.push(link),

@@ -2,7 +2,7 @@
 //! time each, and note when they called and when they were answered.
 
 use pontoon_core::{Apply, Entry, Payload, ReadState};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 use super::service::{Command, Reader, Service, Waiter};

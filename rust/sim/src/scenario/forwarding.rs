@@ -1,7 +1,7 @@
 //! Commands that followers have forwarded: the sender learns of the commit without delay (rule 104).
 
 use pontoon_core::NodeId;
-use rand::Rng;
+use rand::RngExt;
 
 use super::Scenario;
 use crate::cluster::Cluster;

@@ -1,7 +1,7 @@
 //! A majority that hears each other is enough: the cluster serves, under one leader, while
 //! something stays broken (PreVote and CheckQuorum, thesis §6.2 and §9.6).
 
-use rand::Rng;
+use rand::RngExt;
 
 use super::network::Network;
 use super::recovery::Probe;

@@ -2,7 +2,7 @@
 //! must use them without sending its data many times, and repair a loss soon (rules 80 to 85 and 92).
 
 use pontoon_core::Delivery;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 use super::Scenario;

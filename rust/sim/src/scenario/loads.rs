@@ -1,6 +1,6 @@
 //! How reads of the log go, for servers that keep it out of memory.
 
-use rand::Rng;
+use rand::RngExt;
 
 use super::Scenario;
 use crate::dice::chance;

@@ -2,7 +2,7 @@
 //! say which log they stand for.
 
 use pontoon_core::{Bytes, Entry, Index, Payload, Snapshot};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 use crate::dice::between;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use pontoon_store::Error;
 use pontoon_store::simulated::Disk;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::fixtures::files;
 use crate::kit::*;

@@ -7,7 +7,7 @@ use pontoon_core::{Index, Persist};
 use pontoon_store::simulated::{Disk, Fate};
 use pontoon_store::{Batch, Error, File, Folder, Store};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::kit::*;
 use crate::volume::Metered;

@@ -3,7 +3,7 @@
 use pontoon_store::Batch;
 use pontoon_store::simulated::{Disk, Fate};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::kit::*;
 

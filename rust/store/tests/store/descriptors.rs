@@ -9,7 +9,7 @@ use pontoon_core::{Persist, Restored};
 use pontoon_store::simulated::{Disk, Fate, OpenFile};
 use pontoon_store::{Batch, Folder, Store};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::kit::*;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use pontoon_core::*;
 use pontoon_store::simulated::Disk;
 use pontoon_store::{Batch, Error, Options, Store};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 /// Puts the bug named by `PONTOON_MUTANT` back.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use pontoon_store::simulated::{Disk, Fate};
 use pontoon_store::{Error, File, Folder};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::fixtures::{GROUPS, expected, files};
 use crate::kit::*;
@@ -18,8 +18,8 @@ fn version(disk: &Disk) -> u8 {
 
 /// The manifest of format 1 and the segments that it names, without the free ones.
 fn in_use(mut files: BTreeMap<String, Vec<u8>>) -> BTreeMap<String, Vec<u8>> {
-    let segments = files["manifest"][40..].chunks_exact(24);
-    let named: Vec<String> = segments.map(|segment| format!("log-{}", segment[8])).collect();
+    let (segments, _) = files["manifest"][40..].as_chunks::<24>();
+    let named: Vec<String> = segments.iter().map(|segment| format!("log-{}", segment[8])).collect();
     files.retain(|name, _| name == "manifest" || named.contains(name));
     files
 }

@@ -28,7 +28,7 @@ fn child_saves_until_it_is_killed() {
     let base = restored.snapshot.map_or(0, |snapshot| snapshot.index);
     let mut out = std::io::stdout();
     let mut batch = Batch::default();
-    for index in base + restored.entries.len() as Index + 1.. {
+    for index in base + restored.entries.len() as Index + 1..=Index::MAX {
         batch.persist(
             1,
             &with_commit(entries(1, index, vec![entry(1, index.to_le_bytes().repeat(50))]), index),

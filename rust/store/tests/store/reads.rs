@@ -4,7 +4,7 @@ use pontoon_core::{Entry, Index, Payload, Restored};
 use pontoon_store::simulated::Disk;
 use pontoon_store::{Batch, Error, Store};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::kit::*;
 

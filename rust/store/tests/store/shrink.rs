@@ -3,7 +3,7 @@
 use pontoon_store::simulated::{Disk, Fate};
 use pontoon_store::{Batch, Store};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::kit::*;
 use crate::reads::{append_with_snapshots, numbered, read_from};

@@ -2,7 +2,7 @@
 
 use pontoon_store::simulated::Fate;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::dice::spread;
 

@@ -1,6 +1,6 @@
 use pontoon_core::{Bytes, Entry, HardState, LogDelta, Payload, Persist, Snapshot};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::{Contents, Damage, Disk, Found};
 

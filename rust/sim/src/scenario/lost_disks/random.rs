@@ -2,7 +2,7 @@
 //! moment, which is often just after an entry has arrived, a commit or an election.
 
 use pontoon_core::{Bytes, Change, Standing, Transition};
-use rand::Rng;
+use rand::RngExt;
 
 use super::actions::{Run, servers};
 use crate::dice::{between, chance};

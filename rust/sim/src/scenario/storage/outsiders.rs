@@ -3,7 +3,7 @@
 
 use pontoon_core::{Config, NodeId, Outgoing};
 use pontoon_testhost::Group;
-use rand::Rng;
+use rand::RngExt;
 
 use super::initial_disk;
 use crate::cluster::{Cluster, Event, IDENTITY, Sender};
