@@ -2,7 +2,7 @@
 # .ci/run and the single steps, such as make test-shim, run them all. gates.mk and test-lab leave out whole suites.
 ifneq ($(SAMPLE),)
 RUST_SAMPLE = --exclude pontoon-plugin --lib --test paper --test golden --test rules --test store --test c_programs --test header --test layout
-SLOW_RUST = every_c_standard valgrind_finds_no_leak_and_no_wild_access the_sanitizers_find_nothing
+SLOW_RUST = plain_c valgrind_finds_no_leak_and_no_wild_access the_sanitizers_find_nothing
 # Optimizing the simulator would take longer than this short run.
 SIMULATOR_SAMPLE = --exclude pontoon-plugin --config profile.test.package.pontoon-sim.opt-level=0 --test cli
 SLOW_SHIM = StateLargerThanMemory BurstIsSentOnceAndFillsTheLink ForwardingToDurableFSMsIsLinearizable \

@@ -16,14 +16,14 @@ jobs:
     timeout-minutes: 30
     env:
       VERSION: ${{ inputs.version }}
-      RUSTUP_TOOLCHAIN: "1.95.0" # another compiler gives other checksums
+      RUSTUP_TOOLCHAIN: "1.100.1" # another compiler gives other checksums
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # with the tags, so that an existing version is rejected before the build
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       - name: Install the cross toolchains
         run: |

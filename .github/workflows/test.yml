@@ -11,6 +11,9 @@ on:
 permissions:
   contents: read
 
+env:
+  RUSTUP_TOOLCHAIN: "1.100"
+
 jobs:
   linux:
     if: github.event_name == 'push' || github.event_name == 'pull_request'
@@ -22,8 +25,14 @@ jobs:
           fetch-depth: 0 # the releases are built from the history
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
+      - name: Install Rust and GCC
+        run: |
+          rustup toolchain install --component clippy,rustfmt "$RUSTUP_TOOLCHAIN"
+          sudo add-apt-repository -y ppa:ubuntu-toolchain-r/test
+          sudo apt-get install -y g++-16
+          printf 'CC=gcc-16\nCXX=g++-16\n' >>"$GITHUB_ENV"
       - run: .ci/run
 
   newest-debian:
@@ -35,7 +44,7 @@ jobs:
       - name: Install only what the README names
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends golang-go cargo gcc libc6-dev make git ca-certificates
+          apt-get install -y --no-install-recommends golang-go rustup gcc libc6-dev make git ca-certificates
       - uses: actions/checkout@v5
       - name: Run the README's commands as an ordinary user
         env:
@@ -43,6 +52,7 @@ jobs:
         run: |
           useradd --create-home user
           chown -R user .
+          runuser -u user -- rustup toolchain install --profile minimal "$RUSTUP_TOOLCHAIN"
           runuser -u user -- make test-2A test test-c23
 
   macos:
@@ -53,8 +63,9 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
+      - run: rustup toolchain install --profile minimal "$RUSTUP_TOOLCHAIN"
       - run: make test-2A
       - run: make test-quick
         env:
@@ -70,6 +81,12 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
+      - name: Install Rust and GCC
+        run: |
+          rustup toolchain install --component clippy,rustfmt "$RUSTUP_TOOLCHAIN"
+          sudo add-apt-repository -y ppa:ubuntu-toolchain-r/test
+          sudo apt-get install -y g++-16
+          printf 'CC=gcc-16\nCXX=g++-16\n' >>"$GITHUB_ENV"
       - run: make test-release

@@ -13,7 +13,7 @@ run() {
   CARGO_PROFILE_RELEASE_OPT_LEVEL=0 RUSTC_BOOTSTRAP=1 RUSTFLAGS="-Zsanitizer=$sanitizer -Cunsafe-allow-abi-mismatch=sanitizer" \
     "${CARGO:-cargo}" rustc --release --quiet --locked -p pontoon-ffi --lib --crate-type staticlib --target "$host" --target-dir "$out"
   for source; do
-    "${CC:-cc}" -std=c11 -g -O1 -fsanitize="$sanitizer" -D_POSIX_C_SOURCE=200809L -Iinclude -c "$source" -o "$out/program.o"
+    "${CC:-cc}" -std=c23 -g -O1 -fsanitize="$sanitizer" -D_POSIX_C_SOURCE=200809L -Iinclude -c "$source" -o "$out/program.o"
     "${CC:-cc}" "$out/program.o" "$out/$host/release/libpontoon.a" -Wl,--whole-archive "$(rustc --print target-libdir)"/librustc-*_rt."$runtime".a \
       -Wl,--no-whole-archive -lpthread -ldl -lm -lrt -lresolv -o "$out/program"
     TSAN_OPTIONS="suppressions=$PWD/rust/ffi/tests/tsan.supp exitcode=66" "$out/program"

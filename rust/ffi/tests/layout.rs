@@ -138,10 +138,12 @@ fn c_sees_what_rust_has() {
     for (compiler, standard) in [
         (common::cc as fn() -> _, "-std=c99"),
         (common::cc, "-std=c17"),
+        (common::cc, "-std=c23"),
         (common::cxx, "-std=c++17"),
+        (common::cxx, "-std=c++26"),
     ] {
         let mut compile = compiler();
-        if standard == "-std=c++17" {
+        if standard.contains("++") {
             if !common::has_cxx() {
                 common::not_checked("the struct layouts in C++; install g++");
                 continue;

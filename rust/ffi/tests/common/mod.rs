@@ -21,22 +21,23 @@ pub fn include_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../include")
 }
 
-/// The C compiler: CC, or cc.
+/// The C compiler: CC, or cc. A later `-std` overrides the standard.
 pub fn cc() -> Command {
-    compiler("CC", "cc")
+    compiler("CC", "cc", "-std=c23")
 }
 
 /// The C++ compiler: CXX, or c++.
 pub fn cxx() -> Command {
-    compiler("CXX", "c++")
+    compiler("CXX", "c++", "-std=c++26")
 }
 
-fn compiler(variable: &str, default: &str) -> Command {
+fn compiler(variable: &str, default: &str, standard: &str) -> Command {
     let name = std::env::var(variable).unwrap_or_else(|_| default.into());
     let mut words = name.split_whitespace();
     let mut command = Command::new(words.next().unwrap_or(default));
     command.args(words);
     command.args([
+        standard,
         "-Wall",
         "-Wextra",
         "-Wpedantic",
