@@ -13,7 +13,7 @@ import (
 
 // The pages show seeded runs of this Go on this architecture.
 const (
-	sampleGo   = "go1.26"
+	sampleGo   = "go1.27"
 	sampleArch = "amd64"
 )
 
