@@ -28,7 +28,7 @@ func waitingShare(inProgress, waiting, returning int) float64 {
 }
 
 func TestRoundsWaitOnlyForCallersThatReturn(t *testing.T) {
-	const rarely = 1.1 / restFactor
+	const rarely = 1.5 * float64(holdMax) / float64(crowdRest)
 	for name, load := range map[string]struct {
 		inProgress, waiting, returning int
 		least, most                    float64
@@ -37,6 +37,8 @@ func TestRoundsWaitOnlyForCallersThatReturn(t *testing.T) {
 		"with a few other calls":              {68, 4, 64, 0.49, 0.51},
 		"two clients":                         {2, 0, 2, 0, 0},
 		"independent callers":                 {16, 8, 8, 0.001, rarely},
+		"many clients":                        {256, 0, 256, 0.49, 0.51},
+		"a batch that is a little smaller":    {64, 0, 60, 0.001, rarely},
 		"calls that trickle in":               {3, 0, 3, 0.001, rarely},
 		"a burst, and then one call":          {10, 0, 1, 0.001, rarely},
 	} {

@@ -12,7 +12,7 @@ import (
 //
 // The callers that a round has served often return with their next calls. If the next round left without them, the
 // callers would split into groups that take turns, and each group would pay for its own rounds. So a round is held until
-// they are back: while the FSM applies the commit, until those calls have resumed, and then for as long as the crowd
+// they are back: while the FSM applies several commands, until those calls have resumed, and then for as long as the crowd
 // expects further ones.
 //
 // A held read is still linearizable, because its index and its messages follow the hold.
@@ -61,7 +61,7 @@ func (r *replica) holdsRound() bool {
 func (r *replica) expectsCallers() bool {
 	p, crowd, isLeader := &r.proposals, &r.round.crowd, r.state.Role == core.Leader
 	switch {
-	case isLeader && (r.applier.isCalled || r.applier.hasGroup), p.calls.Resuming() > 0:
+	case isLeader && r.applier.hasGroup, p.calls.Resuming() > 0:
 		return true
 	case r.round.resumingReaders.Load() > 0 && !r.reads.needNoRound:
 		return true

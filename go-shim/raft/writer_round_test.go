@@ -109,8 +109,8 @@ func (c *confirmer) commit(entries int) {
 			c.Start(0, nil)
 		}
 		c.stable = len(c.log)
-		c.early = append(c.early, core.Message{To: 2, Data: []byte("entries")})
 	})
+	c.input(func() { c.early = append(c.early, core.Message{To: 2, Data: []byte("entries")}) })
 }
 
 // read begins a Read. The result has an element when that has succeeded.

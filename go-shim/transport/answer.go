@@ -54,7 +54,7 @@ func (t *TCP) answerRequests(conn net.Conn, hello greeting, slot *connSlot, from
 	}
 	t.start(func() { sendReceipts(slot, a.room, a.stop, a.replies) })
 	a.source, _, _ = net.SplitHostPort(fmt.Sprint(conn.RemoteAddr()))
-	t.logInvalidFrame(conn, readAll(a.requests, a.next, t.stopNodes))
+	t.logInvalidFrame(conn, readAll(a.next, t.stopNodes))
 	a.turns.wait() // a dead leader's last request must not follow the report that it is down
 }
 

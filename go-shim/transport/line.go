@@ -201,7 +201,7 @@ func (l *line) use(conn net.Conn, outbox *outbox) error {
 	l.mu.Lock()
 	l.roundTrip, l.tryingSince, l.rest = time.Since(began), time.Time{}, 0
 	l.mu.Unlock()
-	err = readAll(replies, func() (*task, error) { return l.nextReply(replies) }, l.transport.stopNodes)
+	err = readAll(func() (*task, error) { return l.nextReply(replies) }, l.transport.stopNodes)
 	l.transport.logInvalidFrame(conn, err)
 	l.transport.noteDisconnected(l.to, err)
 	return err

@@ -15,24 +15,24 @@ const (
 	briefTask = time.Millisecond
 	// readerCheck is how often a timer looks whether the reader is stuck in a task. It notices that within two checks.
 	readerCheck = 5 * time.Millisecond
-	// readerRest is for how long the reader runs no task after it was stuck.
+	// readerRest is for how long the reader runs no task after it was stuck, or has seen a second group.
 	readerRest = time.Second
 )
 
 // reader is the read side of a connection for requests. Each frame has a task, such as saving its entries or calling
-// its callback. While one group is busy and its tasks are brief, the reading goroutine runs them itself, which saves
+// its callback. While the connection serves one busy group whose tasks are brief, the reading goroutine runs them itself, which saves
 // waking another. If such a task takes long after all, a new goroutine takes over the reading.
 type reader struct {
-	frames *frameReader
-	// next reads one of the frames. It returns that frame's task, or nil if it has none.
+	// next reads a frame. It returns that frame's task, or nil if it has none.
 	next     func() (*task, error)
 	onGoexit func() // follows a call of runtime.Goexit by the connection
 	ended    chan error
 
 	origin    time.Time
-	meanTask  atomic.Int64  // a moving average, in nanoseconds
+	meanTask  atomic.Int64 // a moving average, in nanoseconds
+	hasGroup  bool
 	group     uint64        // of the latest task
-	takenAt   time.Duration // since origin, likewise
+	freeAt    time.Duration // since origin: when the reading goroutine was done with it
 	restUntil time.Duration // since origin
 
 	mu      sync.Mutex
@@ -49,9 +49,8 @@ type task struct {
 }
 
 // readAll reads frames until next returns an error. It does not wait for their tasks.
-func readAll(frames *frameReader, next func() (*task, error), onGoexit func()) error {
-	r := &reader{frames: frames, next: next, onGoexit: onGoexit, ended: make(chan error, 1), origin: time.Now()}
-	r.takenAt = -readerCheck
+func readAll(next func() (*task, error), onGoexit func()) error {
+	r := &reader{next: next, onGoexit: onGoexit, ended: make(chan error, 1), origin: time.Now()}
 	go r.read()
 	return <-r.ended
 }
@@ -82,18 +81,27 @@ func (r *reader) read() {
 			if !r.comeBack(number) {
 				return
 			}
+			r.freeAt = time.Since(r.origin)
 		}
 	}
 }
 
-// mayRun reports whether the reading goroutine should run a task itself. On a connection that is mostly idle, the
-// timer would cost more than that saves.
+// mayRun reports whether the reading goroutine should run a task itself.
 func (r *reader) mayRun(t *task) bool {
-	now := time.Since(r.origin)
-	isGroupBusy := t.group == r.group && now-r.takenAt < readerCheck
-	r.group, r.takenAt = t.group, now
-	isBrief := time.Duration(r.meanTask.Load()) < briefTask && now >= r.restUntil
-	return isGroupBusy && isBrief && r.frames.Buffered() == 0
+	now, meanTask := time.Since(r.origin), time.Duration(r.meanTask.Load())
+	if r.hasGroup && t.group != r.group {
+		r.restUntil = now + readerRest
+	}
+	idle := now - r.freeAt
+	r.hasGroup, r.group, r.freeAt = true, t.group, now
+	switch {
+	case now < r.restUntil, meanTask >= briefTask:
+		return false
+	case idle >= readerCheck:
+		return false // on a connection that is mostly idle, the timer would cost more than a goroutine
+	default:
+		return idle >= meanTask/4 // otherwise further frames may be waiting, which can share a sync
+	}
 }
 
 func (r *reader) measure(t *task) {

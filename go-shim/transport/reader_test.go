@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"bytes"
 	"io"
 	"runtime"
 	"testing"
@@ -20,7 +19,7 @@ func onReader(t *testing.T, f func(t *testing.T, pass func(group uint64, run fun
 			return nil, io.EOF
 		}
 		go func() {
-			ended <- readAll(newFrameReader(new(bytes.Reader)), next, func() { t.Error("the connection has not called Goexit") })
+			ended <- readAll(next, func() { t.Error("the connection has not called Goexit") })
 		}()
 		f(t, func(group uint64, run func()) time.Duration {
 			began := time.Now()
@@ -61,12 +60,13 @@ func TestReaderRunsNoTaskOfAnIdleConnectionOrOfSeveralGroups(t *testing.T) {
 	onReader(t, func(t *testing.T, pass func(uint64, func()) time.Duration) {
 		stuck := func() { time.Sleep(time.Second) }
 		var waited time.Duration
-		for group := range uint64(10) {
-			waited += pass(group%2, stuck)
-		}
 		for range 10 {
 			time.Sleep(readerCheck)
 			waited += pass(1, stuck)
+		}
+		time.Sleep(readerCheck)
+		for _, group := range []uint64{2, 1, 1, 1, 1} {
+			waited += pass(group, func() { time.Sleep(briefTask / 2) })
 		}
 		if waited > 0 {
 			t.Errorf("the frames have waited %v", waited)
@@ -79,12 +79,26 @@ func TestReaderLeavesTheTasksOfASlowDiskToOtherGoroutines(t *testing.T) {
 		save := func() { time.Sleep(3 * briefTask) }
 		for range 10 {
 			pass(1, save)
+			time.Sleep(briefTask)
 		}
 		for range 100 {
 			if waited := pass(1, save); waited > 0 {
 				t.Fatalf("a frame has waited %v", waited)
 			}
 			time.Sleep(briefTask)
+		}
+	})
+}
+
+func TestFramesThatQueueBehindATaskGetGoroutinesOfTheirOwn(t *testing.T) {
+	onReader(t, func(t *testing.T, pass func(uint64, func()) time.Duration) {
+		save := func() { time.Sleep(briefTask / 2) }
+		pass(1, save)
+		if waited := pass(1, save); waited != briefTask/2 {
+			t.Errorf("the second frame has waited %v for the first one's task", waited)
+		}
+		if waited := pass(1, save); waited > 0 {
+			t.Errorf("the third frame has waited %v, so it shares no sync with the second", waited)
 		}
 	})
 }
