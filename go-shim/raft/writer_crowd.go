@@ -24,6 +24,7 @@ type crowd struct {
 	beganAt  time.Duration // the latest round
 	hasEnded bool          // no round has begun since it ended
 	endedAt  time.Duration
+	took     time.Duration // the latest round that has ended
 	size     int           // the calls that were in progress then
 	worth    time.Duration // the longest wait for them that pays off
 	rounds   int           // in a row that have had crowdMin calls, up to crowdRounds
@@ -49,7 +50,8 @@ func (c *crowd) noteEnd(now time.Duration, inProgress, waiting int) {
 		c.account(now, c.waited/4)
 	}
 	c.size, c.hasEnded, c.endedAt, c.waited = inProgress, true, now, 0
-	c.worth = min(now-c.beganAt, holdMax) * time.Duration(c.wanted()) / callsPerRound
+	c.took = now - c.beganAt
+	c.worth = min(c.took, holdMax) * time.Duration(c.wanted()) / callsPerRound
 	c.rounds = min(c.rounds+1, crowdRounds)
 	if inProgress < crowdMin {
 		c.rounds = 0

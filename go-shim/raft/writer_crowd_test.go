@@ -7,8 +7,8 @@ import (
 )
 
 // waitingShare simulates a minute of rounds of 1 ms, and returns the share of that time in which a round waited. Each
-// round ends with inProgress calls, of which waiting have arrived during it. Then returning calls arrive, 1 ms later.
-func waitingShare(inProgress, waiting, returning int) float64 {
+// round ends with inProgress calls, of which waiting have arrived during it. Then returning calls arrive, after a pause.
+func waitingShare(inProgress, waiting, returning int, pause time.Duration) float64 {
 	var c crowd
 	var now, waited time.Duration
 	for now < time.Minute {
@@ -16,7 +16,7 @@ func waitingShare(inProgress, waiting, returning int) float64 {
 		c.noteEnd(now, inProgress, waiting)
 		calls := max(waiting, 1)
 		if c.isIncomplete(calls) && c.waits(now) {
-			wait := time.Millisecond
+			wait := pause
 			if calls = waiting + returning; c.isIncomplete(calls) {
 				wait = holdMax
 			}
@@ -31,18 +31,19 @@ func TestRoundsWaitOnlyForCallersThatReturn(t *testing.T) {
 	const rarely = 1.5 * float64(holdMax) / float64(crowdRest)
 	for name, load := range map[string]struct {
 		inProgress, waiting, returning int
+		pause                          time.Duration
 		least, most                    float64
 	}{
-		"clients that wait for their replies": {64, 0, 64, 0.49, 0.51},
-		"with a few other calls":              {68, 4, 64, 0.49, 0.51},
-		"two clients":                         {2, 0, 2, 0, 0},
-		"independent callers":                 {16, 8, 8, 0.001, rarely},
-		"many clients":                        {256, 0, 256, 0.49, 0.51},
-		"a batch that is a little smaller":    {64, 0, 60, 0.001, rarely},
-		"calls that trickle in":               {3, 0, 3, 0.001, rarely},
-		"a burst, and then one call":          {10, 0, 1, 0.001, rarely},
+		"clients that wait for their replies": {64, 0, 64, time.Millisecond, 0.49, 0.51},
+		"with a few other calls":              {68, 4, 64, time.Millisecond, 0.49, 0.51},
+		"five clients":                        {5, 0, 5, time.Millisecond, 0, 0},
+		"independent callers":                 {16, 8, 8, time.Millisecond, 0.001, rarely},
+		"many clients":                        {256, 0, 256, time.Millisecond, 0.49, 0.51},
+		"a batch that is a little smaller":    {64, 0, 60, time.Millisecond, 0.001, rarely},
+		"calls that trickle in":               {8, 0, 8, 3 * time.Millisecond, 0.001, rarely},
+		"a burst, and then one call":          {10, 0, 1, time.Millisecond, 0.001, rarely},
 	} {
-		if share := waitingShare(load.inProgress, load.waiting, load.returning); share < load.least || share > load.most {
+		if share := waitingShare(load.inProgress, load.waiting, load.returning, load.pause); share < load.least || share > load.most {
 			t.Errorf("%s: rounds wait for %.3f of the time, want %v to %v", name, share, load.least, load.most)
 		}
 	}

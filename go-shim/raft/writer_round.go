@@ -61,6 +61,8 @@ func (r *replica) holdsRound() bool {
 func (r *replica) expectsCallers() bool {
 	p, crowd, isLeader := &r.proposals, &r.round.crowd, r.state.Role == core.Leader
 	switch {
+	case r.applier.hasGroup && r.applier.lastTook > crowd.took:
+		return false // the FSM limits the rate, and would be idle during a round that has waited for it
 	case isLeader && r.applier.hasGroup, p.calls.Resuming() > 0:
 		return true
 	case r.round.resumingReaders.Load() > 0 && !r.reads.needNoRound:

@@ -58,6 +58,21 @@ func TestSlowFSMDelaysAWriteByAtMostTheHold(t *testing.T) {
 	})
 }
 
+func TestRoundIsNotHeldForAnFSMThatIsSlowerThanARound(t *testing.T) {
+	onFake(t, func(n *Node, machine *fake, h *host) {
+		h.apply = func(Entry) any { time.Sleep(time.Millisecond); return nil }
+		applyGroup(n, machine)
+		time.Sleep(3 * time.Millisecond)
+		synctest.Wait()
+		before := applyGroup(n, machine)
+		go n.Propose(machine.Context(), nil)
+		synctest.Wait()
+		if saves := n.Stats().Saves - before; saves != 1 {
+			t.Errorf("%d writes while the FSM is busy", saves)
+		}
+	})
+}
+
 func TestLabSnapshotIsSavedWhenItReturns(t *testing.T) {
 	onFake(t, func(n *Node, machine *fake, h *host) {
 		h.save = func([]byte) error { time.Sleep(time.Second); return nil }
