@@ -34,7 +34,7 @@ type etcdNode struct {
 
 	wake      chan struct{} // has room for one
 	mu        sync.Mutex
-	messages  []raftpb.Message
+	messages  []*raftpb.Message
 	proposals []proposal
 }
 
@@ -46,11 +46,11 @@ type proposal struct {
 // voters is a MemoryStorage with the servers in it from the start.
 type voters struct {
 	*raft.MemoryStorage
-	conf raftpb.ConfState
+	conf *raftpb.ConfState
 }
 
 // InitialState implements raft.Storage.
-func (v voters) InitialState() (raftpb.HardState, raftpb.ConfState, error) {
+func (v voters) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 	hard, _, err := v.MemoryStorage.InitialState()
 	return hard, v.conf, err
 }
@@ -61,7 +61,7 @@ func newEtcd() (cluster, error) {
 		n := &etcdNode{c: c, storage: raft.NewMemoryStorage(), waiting: map[uint64]chan error{}, wake: make(chan struct{}, 1)}
 		node, err := raft.NewRawNode(&raft.Config{
 			ID: uint64(i) + 1, ElectionTick: 10, HeartbeatTick: 1,
-			Storage:       voters{n.storage, raftpb.ConfState{Voters: []uint64{1, 2, 3}}},
+			Storage:       voters{n.storage, &raftpb.ConfState{Voters: []uint64{1, 2, 3}}},
 			MaxSizePerMsg: 512 << 10, MaxInflightMsgs: 256, Logger: &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)},
 		})
 		if err != nil {
@@ -113,9 +113,9 @@ func (n *etcdNode) take() {
 	if len(proposals) == 0 {
 		return
 	}
-	m := raftpb.Message{Type: raftpb.MsgProp, From: n.node.BasicStatus().ID}
+	m := &raftpb.Message{Type: raftpb.MsgProp.Enum(), From: new(n.node.BasicStatus().ID)}
 	for _, p := range proposals {
-		m.Entries = append(m.Entries, raftpb.Entry{Data: p.command})
+		m.Entries = append(m.Entries, &raftpb.Entry{Data: p.command})
 		n.waiting[binary.LittleEndian.Uint64(p.command)] = p.done
 	}
 	if err := n.node.Step(m); err != nil {
@@ -165,11 +165,11 @@ func must(err error) {
 	}
 }
 
-func (n *etcdNode) send(messages []raftpb.Message) {
+func (n *etcdNode) send(messages []*raftpb.Message) {
 	for i, to := range n.c.nodes {
-		var some []raftpb.Message
+		var some []*raftpb.Message
 		for _, m := range messages {
-			if m.To == uint64(i)+1 {
+			if m.GetTo() == uint64(i)+1 {
 				some = append(some, m)
 			}
 		}

@@ -22,10 +22,10 @@ func describe(data []byte, reply bool) (trace.Message, bool) {
 	}
 	count := map[raftpb.MessageType]int{}
 	for i := range messages {
-		if messages[i].Term != messages[0].Term || raft.IsResponseMsg(messages[i].Type) != reply {
+		if messages[i].GetTerm() != messages[0].GetTerm() || raft.IsResponseMsg(messages[i].GetType()) != reply {
 			return trace.Message{}, false
 		}
-		count[messages[i].Type]++
+		count[messages[i].GetType()]++
 	}
 	only := func(types ...raftpb.MessageType) bool {
 		n := 0
@@ -41,18 +41,18 @@ func describe(data []byte, reply bool) (trace.Message, bool) {
 	case only(raftpb.MsgSnap, raftpb.MsgHeartbeat) && count[raftpb.MsgSnap] == 1:
 		d = installSnapshot(messages)
 	case only(raftpb.MsgVote) && len(messages) == 1:
-		d = trace.Message{Type: trace.RequestVote, Index: messages[0].Index, LogTerm: messages[0].LogTerm}
+		d = trace.Message{Type: trace.RequestVote, Index: messages[0].GetIndex(), LogTerm: messages[0].GetLogTerm()}
 	case only(raftpb.MsgAppResp, raftpb.MsgHeartbeatResp):
 		d = appendAnswer(messages, count[raftpb.MsgAppResp])
 	case only(raftpb.MsgVoteResp) && len(messages) == 1:
-		d = trace.Message{Type: trace.RequestVote, OK: !messages[0].Reject}
+		d = trace.Message{Type: trace.RequestVote, OK: !messages[0].GetReject()}
 	default:
 		return trace.Message{}, false
 	}
 	if d.Type == trace.Other {
 		return d, false
 	}
-	d.Known, d.Term = true, messages[0].Term
+	d.Known, d.Term = true, messages[0].GetTerm()
 	if len(messages) > 1 {
 		d.Text = strings.TrimSpace(list(messages) + " " + d.Text)
 	}
@@ -62,22 +62,21 @@ func describe(data []byte, reply bool) (trace.Message, bool) {
 // appendEntries is one message for all: from the lowest entry that one of them
 // goes on from to the highest that one of them has. It has no Type if that cannot
 // be.
-func appendEntries(messages []raftpb.Message) trace.Message {
+func appendEntries(messages []*raftpb.Message) trace.Message {
 	d := trace.Message{Type: trace.AppendEntries}
 	var last, lastTerm uint64
 	any := false
-	for i := range messages {
-		m := &messages[i]
-		d.Commit = max(d.Commit, m.Commit)
-		if m.Type != raftpb.MsgApp {
+	for _, m := range messages {
+		d.Commit = max(d.Commit, m.GetCommit())
+		if m.GetType() != raftpb.MsgApp {
 			continue
 		}
-		if !any || m.Index < d.Index {
-			d.Index, d.LogTerm = m.Index, m.LogTerm
+		if !any || m.GetIndex() < d.Index {
+			d.Index, d.LogTerm = m.GetIndex(), m.GetLogTerm()
 		}
-		end, term := m.Index+uint64(len(m.Entries)), m.LogTerm
+		end, term := m.GetIndex()+uint64(len(m.Entries)), m.GetLogTerm()
 		if n := len(m.Entries); n > 0 {
-			term = m.Entries[n-1].Term
+			term = m.Entries[n-1].GetTerm()
 		}
 		if !any || end > last {
 			last, lastTerm = end, term
@@ -97,13 +96,12 @@ func appendEntries(messages []raftpb.Message) trace.Message {
 // spanMax is more entries than any lab's log has.
 const spanMax = 1 << 20
 
-func installSnapshot(messages []raftpb.Message) trace.Message {
+func installSnapshot(messages []*raftpb.Message) trace.Message {
 	d := trace.Message{Type: trace.InstallSnapshot}
-	for i := range messages {
-		m := &messages[i]
-		d.Commit = max(d.Commit, m.Commit)
-		if m.Type == raftpb.MsgSnap && m.Snapshot != nil {
-			d.Index, d.LogTerm = m.Snapshot.Metadata.Index, m.Snapshot.Metadata.Term
+	for _, m := range messages {
+		d.Commit = max(d.Commit, m.GetCommit())
+		if m.GetType() == raftpb.MsgSnap && m.Snapshot != nil {
+			d.Index, d.LogTerm = m.Snapshot.GetMetadata().GetIndex(), m.Snapshot.GetMetadata().GetTerm()
 		}
 	}
 	return d
@@ -111,29 +109,29 @@ func installSnapshot(messages []raftpb.Message) trace.Message {
 
 // appendAnswer is one answer for all. A rejection beside a success is about an
 // entry that the follower has not: the success holds.
-func appendAnswer(messages []raftpb.Message, appends int) trace.Message {
+func appendAnswer(messages []*raftpb.Message, appends int) trace.Message {
 	d := trace.Message{Type: trace.AppendEntries, OK: appends == 0}
-	for i := range messages {
-		switch m := &messages[i]; {
-		case m.Type != raftpb.MsgAppResp:
-		case m.Reject:
-			d.Text = fmt.Sprintf("rejects index %d, hint %d of term %d", m.Index, m.RejectHint, m.LogTerm)
+	for _, m := range messages {
+		switch {
+		case m.GetType() != raftpb.MsgAppResp:
+		case m.GetReject():
+			d.Text = fmt.Sprintf("rejects index %d, hint %d of term %d", m.GetIndex(), m.GetRejectHint(), m.GetLogTerm())
 		default:
-			d.OK, d.Index = true, max(d.Index, m.Index)
+			d.OK, d.Index = true, max(d.Index, m.GetIndex())
 		}
 	}
 	return d
 }
 
 // list names messages, those of one type that follow each other once.
-func list(messages []raftpb.Message) string {
+func list(messages []*raftpb.Message) string {
 	var names []string
 	for i := 0; i < len(messages); {
 		n := i
-		for n < len(messages) && messages[n].Type == messages[i].Type {
+		for n < len(messages) && messages[n].GetType() == messages[i].GetType() {
 			n++
 		}
-		name := messages[i].Type.String()
+		name := messages[i].GetType().String()
 		if n-i > 1 {
 			name = fmt.Sprintf("%d×%s", n-i, name)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"pontoon.dev/peers/internal/host"
 )
@@ -17,16 +18,16 @@ const patience = 20 * time.Millisecond
 // A peer is another server, as this one sends to it. The server's peersMu
 // guards it.
 type peer struct {
-	queue []raftpb.Message
+	queue []*raftpb.Message
 	busy  bool // a request was sent, and its answer may come soon
 }
 
 // send queues messages for their receivers.
-func (rf *Raft) send(messages []raftpb.Message) {
+func (rf *Raft) send(messages []*raftpb.Message) {
 	rf.peersMu.Lock()
 	defer rf.peersMu.Unlock()
 	for _, m := range messages {
-		if to := int(m.To) - 1; to >= 0 && to < len(rf.peers) {
+		if to := int(m.GetTo()) - 1; to >= 0 && to < len(rf.peers) {
 			rf.peers[to].queue = append(rf.peers[to].queue, m)
 		}
 	}
@@ -47,7 +48,7 @@ func (rf *Raft) next(server int) {
 }
 
 // exchange is the goroutine of one request.
-func (rf *Raft) exchange(server int, messages []raftpb.Message) {
+func (rf *Raft) exchange(server int, messages []*raftpb.Message) {
 	free := func() {
 		rf.peersMu.Lock()
 		defer rf.peersMu.Unlock()
@@ -63,7 +64,7 @@ func (rf *Raft) exchange(server int, messages []raftpb.Message) {
 	if timer.Stop() {
 		free()
 	}
-	var answers []raftpb.Message
+	var answers []*raftpb.Message
 	if ok {
 		answers, err = decode(reply)
 		ok = err == nil
@@ -76,15 +77,15 @@ func (rf *Raft) exchange(server int, messages []raftpb.Message) {
 }
 
 // report tells the node what became of messages to one server. It needs mu.
-func (rf *Raft) report(messages []raftpb.Message, arrived bool) {
+func (rf *Raft) report(messages []*raftpb.Message, arrived bool) {
 	for _, m := range messages {
 		switch {
-		case m.Type == raftpb.MsgSnap && arrived:
-			rf.node.ReportSnapshot(m.To, raft.SnapshotFinish)
-		case m.Type == raftpb.MsgSnap:
-			rf.node.ReportSnapshot(m.To, raft.SnapshotFailure)
-		case m.Type == raftpb.MsgApp && !arrived:
-			rf.node.ReportUnreachable(m.To)
+		case m.GetType() == raftpb.MsgSnap && arrived:
+			rf.node.ReportSnapshot(m.GetTo(), raft.SnapshotFinish)
+		case m.GetType() == raftpb.MsgSnap:
+			rf.node.ReportSnapshot(m.GetTo(), raft.SnapshotFailure)
+		case m.GetType() == raftpb.MsgApp && !arrived:
+			rf.node.ReportUnreachable(m.GetTo())
 		}
 	}
 }
@@ -99,7 +100,7 @@ func (rf *Raft) Step(args []byte, reply *[]byte) {
 	if err != nil || len(messages) == 0 {
 		return
 	}
-	x := &exchange{asked: messages, reply: make(chan []raftpb.Message, 1)}
+	x := &exchange{asked: messages, reply: make(chan []*raftpb.Message, 1)}
 	rf.mu.Lock()
 	rf.step(messages)
 	rf.waiting = append(rf.waiting, x)
@@ -117,32 +118,31 @@ func (rf *Raft) Step(args []byte, reply *[]byte) {
 var errMessage = errors.New("not a message of this Raft")
 
 // encode writes each message behind its length.
-func encode(messages []raftpb.Message) ([]byte, error) {
+func encode(messages []*raftpb.Message) ([]byte, error) {
 	size := 0
-	for i := range messages {
-		size += messages[i].Size() + binary.MaxVarintLen32
+	for _, m := range messages {
+		size += proto.Size(m) + binary.MaxVarintLen32
 	}
+	sized := proto.MarshalOptions{UseCachedSize: true}
 	b := make([]byte, 0, size)
-	for i := range messages {
-		n := messages[i].Size()
-		b = binary.AppendUvarint(b, uint64(n))
-		b = b[:len(b)+n]
-		if _, err := messages[i].MarshalTo(b[len(b)-n:]); err != nil {
+	for _, m := range messages {
+		var err error
+		if b, err = sized.MarshalAppend(binary.AppendUvarint(b, uint64(sized.Size(m))), m); err != nil {
 			return nil, err
 		}
 	}
 	return b, nil
 }
 
-func decode(b []byte) ([]raftpb.Message, error) {
-	var messages []raftpb.Message
+func decode(b []byte) ([]*raftpb.Message, error) {
+	var messages []*raftpb.Message
 	for len(b) > 0 {
 		n, used := binary.Uvarint(b)
 		if used <= 0 || n > uint64(len(b)-used) {
 			return nil, errMessage
 		}
-		var m raftpb.Message
-		if err := m.Unmarshal(b[used : used+int(n)]); err != nil {
+		m := new(raftpb.Message)
+		if err := proto.Unmarshal(b[used:used+int(n)], m); err != nil {
 			return nil, err
 		}
 		messages, b = append(messages, m), b[used+int(n):]

@@ -13,8 +13,8 @@ import (
 // An exchange is a request of another server that waits for what the node has
 // to say to it.
 type exchange struct {
-	asked []raftpb.Message
-	reply chan []raftpb.Message // has room for one
+	asked []*raftpb.Message
+	reply chan []*raftpb.Message // has room for one
 }
 
 // pump does what the node wants to have done, one Ready after the other. While
@@ -65,9 +65,9 @@ func (rf *Raft) turn() bool {
 }
 
 // sort tells requests from what may go into a reply.
-func sort(messages []raftpb.Message) (requests, answers []raftpb.Message) {
+func sort(messages []*raftpb.Message) (requests, answers []*raftpb.Message) {
 	for _, m := range messages {
-		if raft.IsResponseMsg(m.Type) {
+		if raft.IsResponseMsg(m.GetType()) {
 			answers = append(answers, m)
 		} else {
 			requests = append(requests, m)
@@ -80,14 +80,13 @@ func sort(messages []raftpb.Message) (requests, answers []raftpb.Message) {
 // The node answers each message that is not outdated once, in that message's
 // term, and those of one type in their order: so each exchange gets its own
 // answers, and not those to a request that came beside it.
-func answer(waiting []*exchange, answers []raftpb.Message) []raftpb.Message {
+func answer(waiting []*exchange, answers []*raftpb.Message) []*raftpb.Message {
 	answers = slices.Clone(answers)
 	for _, x := range waiting {
-		var mine []raftpb.Message
-		for i := range x.asked {
-			m := &x.asked[i]
-			at := slices.IndexFunc(answers, func(a raftpb.Message) bool {
-				return a.To == m.From && a.Term == m.Term && a.Type == answerOf[m.Type]
+		var mine []*raftpb.Message
+		for _, m := range x.asked {
+			at := slices.IndexFunc(answers, func(a *raftpb.Message) bool {
+				return a.GetTo() == m.GetFrom() && a.GetTerm() == m.GetTerm() && a.GetType() == answerOf[m.GetType()]
 			})
 			if at >= 0 {
 				mine = append(mine, answers[at])
@@ -110,9 +109,9 @@ var answerOf = map[raftpb.MessageType]raftpb.MessageType{
 func (rf *Raft) apply(rd *raft.Ready) {
 	var items []host.Item
 	if !raft.IsEmptySnap(rd.Snapshot) {
-		meta := rd.Snapshot.Metadata
+		meta := rd.Snapshot.GetMetadata()
 		index, snapshot := splitSnapshot(rd.Snapshot.Data)
-		items = append(items, host.Item{IsSnapshot: true, Index: int(index), Snapshot: snapshot, Term: int(meta.Term)})
+		items = append(items, host.Item{IsSnapshot: true, Index: int(index), Snapshot: snapshot, Term: int(meta.GetTerm())})
 		rf.applied = index
 	}
 	for _, e := range rd.CommittedEntries {
@@ -129,17 +128,17 @@ func (rf *Raft) apply(rd *raft.Ready) {
 func (rf *Raft) note(rd *raft.Ready) {
 	if !raft.IsEmptySnap(rd.Snapshot) {
 		index, _ := splitSnapshot(rd.Snapshot.Data)
-		rf.indexes.Reset(rd.Snapshot.Metadata.Index, index)
+		rf.indexes.Reset(rd.Snapshot.GetMetadata().GetIndex(), index)
 	}
 	for i, e := range rd.Entries {
 		if i == 0 {
-			rf.indexes.Truncate(e.Index)
+			rf.indexes.Truncate(e.GetIndex())
 		}
 		rf.indexes.Append(len(e.Data) == 0)
 	}
 	rf.proposed = 0
 	rf.leaderTerm = 0
 	if status := rf.node.BasicStatus(); status.RaftState == raft.StateLeader {
-		rf.leaderTerm = status.Term
+		rf.leaderTerm = status.GetTerm()
 	}
 }

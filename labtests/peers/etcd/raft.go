@@ -119,7 +119,7 @@ func (rf *Raft) GetState() (int, bool) {
 // index of a command is what comes after it.
 func (rf *Raft) state() (term int, leads bool) {
 	status := rf.node.BasicStatus()
-	return int(status.Term), status.RaftState == raft.StateLeader && rf.leaderTerm == status.Term && !rf.host.Killed()
+	return int(status.GetTerm()), status.RaftState == raft.StateLeader && rf.leaderTerm == status.GetTerm() && !rf.host.Killed()
 }
 
 // Snapshot says that the service has put everything up to and including index
@@ -144,7 +144,7 @@ func (rf *Raft) Snapshot(index int, snapshot []byte) {
 	if err != nil {
 		panic(fmt.Sprintf("etcd: Snapshot(%d), entry %d: %v", index, at, err))
 	}
-	rf.saveSnapshot(taken.Metadata, uint64(index), snapshot)
+	rf.saveSnapshot(taken.GetMetadata(), uint64(index), snapshot)
 }
 
 // CondInstallSnapshot tells whether the service may switch to a snapshot that was
@@ -184,7 +184,7 @@ func (rf *Raft) clock() {
 }
 
 // step gives messages to the node.
-func (rf *Raft) step(messages []raftpb.Message) {
+func (rf *Raft) step(messages []*raftpb.Message) {
 	for _, m := range messages {
 		_ = rf.node.Step(m) // what it does not take it has no use for
 	}

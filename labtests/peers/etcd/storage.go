@@ -18,9 +18,9 @@ type storage struct {
 }
 
 // InitialState implements raft.Storage.
-func (s *storage) InitialState() (raftpb.HardState, raftpb.ConfState, error) {
+func (s *storage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 	hard, _, err := s.MemoryStorage.InitialState()
-	return hard, s.voters, err
+	return hard, &s.voters, err
 }
 
 // disk is what the persister has or is about to get.
@@ -82,9 +82,9 @@ func (rf *Raft) load() error {
 	}
 	rf.disk.image, rf.disk.snapshot = image, rf.host.Persister.ReadSnapshot()
 	if h.Base > 0 {
-		err := rf.storage.ApplySnapshot(raftpb.Snapshot{
+		err := rf.storage.ApplySnapshot(&raftpb.Snapshot{
 			Data:     joinSnapshot(h.BaseIndex, rf.disk.snapshot),
-			Metadata: raftpb.SnapshotMetadata{Index: h.Base, Term: h.BaseTerm, ConfState: rf.storage.voters},
+			Metadata: &raftpb.SnapshotMetadata{Index: new(h.Base), Term: new(h.BaseTerm), ConfState: &rf.storage.voters},
 		})
 		if err != nil {
 			return err
@@ -92,28 +92,28 @@ func (rf *Raft) load() error {
 	}
 	rf.indexes.Reset(h.Base, h.BaseIndex)
 	rf.applied, rf.appliedLog = h.BaseIndex, h.Base
-	var log []raftpb.Entry
+	var log []*raftpb.Entry
 	for _, e := range entries {
-		log = append(log, raftpb.Entry{Index: e.Index, Term: e.Term, Data: e.Data})
+		log = append(log, &raftpb.Entry{Index: new(e.Index), Term: new(e.Term), Data: e.Data})
 		rf.indexes.Append(len(e.Data) == 0)
 	}
 	if err := rf.storage.Append(log); err != nil {
 		return err
 	}
-	return rf.storage.SetHardState(raftpb.HardState{Term: h.Term, Vote: h.Vote, Commit: max(h.Commit, h.Base)})
+	return rf.storage.SetHardState(&raftpb.HardState{Term: new(h.Term), Vote: new(h.Vote), Commit: new(max(h.Commit, h.Base))})
 }
 
 // saveSnapshot saves a snapshot that the service took, unless one beyond it
 // came meanwhile.
-func (rf *Raft) saveSnapshot(meta raftpb.SnapshotMetadata, index uint64, snapshot []byte) {
+func (rf *Raft) saveSnapshot(meta *raftpb.SnapshotMetadata, index uint64, snapshot []byte) {
 	d := &rf.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if meta.Index <= d.head.Base {
+	if meta.GetIndex() <= d.head.Base {
 		return
 	}
-	d.image.Compact(meta.Index)
-	d.head.Base, d.head.BaseTerm, d.head.BaseIndex = meta.Index, meta.Term, index
+	d.image.Compact(meta.GetIndex())
+	d.head.Base, d.head.BaseTerm, d.head.BaseIndex = meta.GetIndex(), meta.GetTerm(), index
 	d.snapshot = snapshot
 	d.save(rf.host, true)
 }
@@ -128,9 +128,9 @@ func (rf *Raft) saveReady(rd *raft.Ready) error {
 		if err := rf.storage.ApplySnapshot(rd.Snapshot); err != nil {
 			return err
 		}
-		meta := rd.Snapshot.Metadata
-		d.image = host.NewImage(meta.Index)
-		d.head.Base, d.head.BaseTerm = meta.Index, meta.Term
+		meta := rd.Snapshot.GetMetadata()
+		d.image = host.NewImage(meta.GetIndex())
+		d.head.Base, d.head.BaseTerm = meta.GetIndex(), meta.GetTerm()
 		d.head.BaseIndex, d.snapshot = splitSnapshot(rd.Snapshot.Data)
 	}
 	if err := rf.storage.Append(rd.Entries); err != nil {
@@ -138,15 +138,15 @@ func (rf *Raft) saveReady(rd *raft.Ready) error {
 	}
 	for i, e := range rd.Entries {
 		if i == 0 {
-			d.image.Truncate(e.Index)
+			d.image.Truncate(e.GetIndex())
 		}
-		d.image.Append(host.Entry{Index: e.Index, Term: e.Term, Data: e.Data})
+		d.image.Append(host.Entry{Index: e.GetIndex(), Term: e.GetTerm(), Data: e.Data})
 	}
 	if !raft.IsEmptyHardState(rd.HardState) {
 		if err := rf.storage.SetHardState(rd.HardState); err != nil {
 			return err
 		}
-		d.head.Term, d.head.Vote, d.head.Commit = rd.Term, rd.Vote, rd.Commit
+		d.head.Term, d.head.Vote, d.head.Commit = rd.GetTerm(), rd.GetVote(), rd.GetCommit()
 	}
 	// A commit index alone may get lost.
 	if rd.MustSync || installs {
