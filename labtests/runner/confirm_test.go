@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -200,4 +201,57 @@ func TestAllEndsWithGoTest(t *testing.T) {
 	w := newWorkspace(t)
 	w.dir = l.dir
 	w.expect(1, `\ntest raft +ok\ncheck +ok\n(?s:.*)\ngo test raft +FAIL\n`, "all")
+}
+
+const taggedTest = `package raft
+
+import "testing"
+
+var hasTag bool
+
+func TestTag(t *testing.T) { t.Log("the tag is", hasTag) }
+`
+
+func TestGoTestHonorsGOFLAGS(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 2023, func(dir string) error {
+		const tagged = "//go:build mine\n\npackage raft\n\nfunc init() { hasTag = true }\n"
+		return errors.Join(put("note.go", badPrintf)(dir), put("tag_test.go", taggedTest)(dir), put("mine_test.go", tagged)(dir))
+	})
+	settings := filepath.Join(t.TempDir(), "env") // as go env -w writes it
+	const flags = "GOFLAGS=-vet=off -tags=mine -mod=vendor -json -run=None"
+	if err := os.WriteFile(settings, []byte(flags+"\n"), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	for _, env := range [][]string{{flags}, {"GOFLAGS=", "GOENV=" + settings}} {
+		code, out, words := l.run(env, "-impl", "own", "-run", "TestTag", "-v")
+		if _, last, _ := strings.Cut(out, "no test of 6.5840/raft failed"); code != 0 || !strings.Contains(last, "the tag is true") {
+			t.Errorf("%q: exit code %d\n%s%s", env, code, out, words)
+		}
+	}
+}
+
+// lockingTests pass alone. In one process the second waits for the lock that the first has kept.
+const lockingTests = `package raft
+
+import (
+	"sync"
+	"testing"
+)
+
+var kept sync.Mutex
+
+func TestKeepsFirst(t *testing.T)  { kept.Lock() }
+func TestKeepsSecond(t *testing.T) { kept.Lock() }
+`
+
+func TestHangInGoTestNamesTheBlockedLine(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 2023, put("keeps_test.go", lockingTests))
+	code, out, words := l.run([]string{"GOFLAGS=-timeout=5s"}, "-impl", "own", "-run", "TestKeeps")
+	for _, want := range []string{"timed out after 5s, in TestKeepsSecond", "sync.Mutex.Lock at raft/keeps_test.go:11"} {
+		if code != 1 || !strings.Contains(out, want) {
+			t.Errorf("exit code %d, want %q in\n%s%s", code, want, out, words)
+		}
+	}
 }

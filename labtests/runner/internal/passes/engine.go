@@ -143,6 +143,7 @@ func (e *engine) mean(test string) time.Duration {
 func (e *engine) complete(run *Run) {
 	run.how = run.How()
 	run.Figures = ParseFigures(run.Output)
+	run.isSilent = !hasLabLine(run.Output)
 	run.CheckTimedOut = run.Verdict == virtual.Pass && checkTimeout.Match(run.Output)
 	run.Load = Load{
 		Real: e.Real || run.Fallback != "", Apart: e.Apart || run.Fallback != "", Late: run.Late, Wall: run.Wall, CPU: run.CPU, CPUs: e.report.CPUs, Jobs: e.Jobs,

@@ -59,7 +59,7 @@ func (r *Report) groups() []*group {
 }
 
 // failures lists what failed, and where its logs are. The causes in explained are only named.
-func (r *Report) failures(text *strings.Builder, explained map[string]string) {
+func (r *Report) failures(text *strings.Builder, explained *explanations) {
 	groups := r.groups()
 	if len(groups) == 0 {
 		return
@@ -101,7 +101,7 @@ func (r *Run) repeat(text *strings.Builder) {
 const mostLogs = 8
 
 // findings tells what the traces of alike failures show, and how often.
-func (g *group) findings(text *strings.Builder, explained map[string]string) {
+func (g *group) findings(text *strings.Builder, explained *explanations) {
 	times := map[string]int{}
 	var distinct []*Run
 	for _, run := range slices.SortedStableFunc(slices.Values(g.runs), sooner) {
@@ -114,8 +114,8 @@ func (g *group) findings(text *strings.Builder, explained map[string]string) {
 	}
 	for _, run := range first(distinct, mostFindings) {
 		finding := run.Cause
-		if explained[run.Cause] == "" {
-			explained[run.Cause] = run.Test
+		if explained.testFor(run) == "" {
+			explained.add(run)
 			finding = fmt.Sprintf("%s\n      for more: %s", run.Finding, ExplainCommand(run.Trace))
 		}
 		fmt.Fprintf(text, "    in %s: %s\n", layout.Count(times[run.Cause], "trace"), finding)

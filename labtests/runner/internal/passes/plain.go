@@ -2,12 +2,14 @@ package passes
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"pontoon.dev/labrun/internal/passes/failure"
 	"pontoon.dev/labrun/internal/virtual"
@@ -30,6 +32,9 @@ var (
 	packageTimeout = regexp.MustCompile(`panic: test timed out after (\S+)\n(?:\trunning tests:\n\t\t(.*))?`)
 )
 
+// killedMark is what go prints about a test that was too busy to stop itself at its time limit.
+const killedMark = "*** Test killed with quit: ran too long"
+
 // maxLineBytes limits the memory for output without newlines.
 const maxLineBytes = 1 << 16
 
@@ -45,6 +50,7 @@ type PlainView struct {
 	test      virtual.Limited // the output of the current test
 	isFailing bool            // test has a verdict, and its messages may follow
 	partial   []byte
+	watchdog  watchdog
 }
 
 func (v *PlainView) Write(p []byte) (int, error) {
@@ -70,6 +76,10 @@ func (v *PlainView) addLine(line string) {
 		return
 	}
 	verdict := FailLine.FindStringSubmatchIndex(line)
+	if verdict != nil || isLabLine(line) {
+		v.watchdog.pause() // Out may be a pager
+		defer v.watchdog.restart()
+	}
 	switch {
 	case v.Verbose, isLabLine(line):
 		fmt.Fprint(v.Out, line)
@@ -92,25 +102,45 @@ func (v *PlainView) addLine(line string) {
 // summarize prints why the current test has failed, and forgets its output.
 func (v *PlainView) summarize(outcome *virtual.Outcome) {
 	v.test, v.isFailing = virtual.Limited{}, false
-	if v.Verbose {
-		return
+	if !v.Verbose {
+		v.printLines(failure.Fold(outcome, v.GoRoot).Lines)
 	}
-	for _, line := range first(failure.Fold(outcome, v.GoRoot).Lines, screenLines) {
+}
+
+// hang prints a heading, the test that was running, and where the goroutines were.
+func (v *PlainView) hang(heading string) {
+	test, goroutines := failure.Hang(v.test.Bytes(), v.GoRoot)
+	if test != "" {
+		heading += ", in " + test
+	}
+	fmt.Fprintln(v.Out, "--- FAIL: "+heading)
+	v.printLines(goroutines)
+}
+
+func (v *PlainView) printLines(lines []string) {
+	for _, line := range first(lines, screenLines) {
 		fmt.Fprintln(v.Out, cut(line, maxWidth))
 	}
 }
 
-// Fail is called after go test has failed. It summarizes a crash, and prints the log's path and the command that
-// repeats the run. It returns that path, or "" if there is no log.
-func (v *PlainView) Fail(keeper *Keeper, name, repeat string) (log string) {
+// Fail is called after go test has failed with err. It summarizes a crash or a hang, and prints the log's path and
+// the command that repeats the run. It returns that path, or "" if there is no log.
+func (v *PlainView) Fail(err error, keeper *Keeper, name, repeat string) (log string) {
 	if len(v.partial) > 0 {
 		v.addLine(string(v.partial) + "\n")
 	}
 	rest := &virtual.Outcome{Verdict: virtual.Fail, Ended: v.isFailing, Output: v.test.Bytes()}
-	if timeout := packageTimeout.FindSubmatch(rest.Output); timeout != nil {
+	switch timeout := packageTimeout.FindSubmatch(rest.Output); {
+	case errors.Is(err, ErrHung):
+		v.hang(fmt.Sprintf("go test hangs: labrun has stopped it after %v without progress", v.watchdog.patience.Round(time.Second)))
+	case timeout != nil:
 		fmt.Fprintf(v.Out, "--- FAIL: go test has timed out after %s, in %s\n", timeout[1], timeout[2])
+		_, goroutines := failure.Hang(rest.Output, v.GoRoot)
+		v.printLines(goroutines)
 		fmt.Fprintln(v.Out, "    labrun: the limit is for all selected tests together; if none of them hangs, test one part at a time")
-	} else if v.isFailing || v.Failed == nil || rest.How() == "panic" {
+	case bytes.Contains(rest.Output, []byte(killedMark)):
+		v.hang("go test has timed out, and has killed its process")
+	case v.isFailing, v.Failed == nil, rest.How() == "panic":
 		v.summarize(rest)
 	}
 	if path := keeper.Path("go-test-" + name + ".log"); path != "" && os.WriteFile(path, v.log.Bytes(), 0o666) == nil {

@@ -126,7 +126,7 @@ func ofTheLab(output string) string {
 // explain prints what matters of a failure. Whole is true if all of its output has been printed.
 // A cause that was explained before is only named.
 func (v *view) explain(text *strings.Builder, run *Run, whole bool) {
-	if v.explained[run.Cause] == "" {
+	if v.explained.testFor(run) == "" {
 		announce := sync.OnceFunc(func() { v.status(run.Test + " failed; running experiments before the report") })
 		if v.job.Examine != nil {
 			v.job.Examine(run, announce)
@@ -143,7 +143,7 @@ func (v *view) explain(text *strings.Builder, run *Run, whole bool) {
 	v.unread(&rest, "    ", run)
 	room := screenLines - 1 - fileLines - strings.Count(rest.String(), "\n") // for the output and the explanation
 	explained := run.briefReport(room - len(run.shortOutput(leastOutput)))
-	test := v.explained[run.Cause]
+	test := v.explained.testFor(run)
 	if test != "" {
 		explained = []string{fmt.Sprintf("%s, as explained for %s above.", run.Cause, test)}
 	} else if v.job.Verbose && run.fullReport() != nil {
@@ -152,8 +152,8 @@ func (v *view) explain(text *strings.Builder, run *Run, whole bool) {
 	for _, line := range explained {
 		fmt.Fprintln(&rest, strings.TrimRight("    "+line, " "))
 	}
-	if test == "" && run.Cause != "" {
-		v.explained[run.Cause] = run.Test
+	if test == "" {
+		v.explained.add(run)
 	}
 	var shown []string
 	if !whole {

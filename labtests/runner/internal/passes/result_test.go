@@ -16,7 +16,7 @@ type explainer struct{}
 func (explainer) Begin(string, int) []string { return nil }
 
 func (explainer) End(run *Run) {
-	run.Cause, run.Finding = "Cause: Start is wrong (start-index)", fmt.Sprintf("Start is wrong: details of %s", run.Base())
+	run.Cause, run.Finding = "Cause: Start is wrong (start-index)", fmt.Sprintf("Start is wrong: details of pass %d", run.Pass)
 	run.Explained = []string{run.Cause, "details of " + run.Base()}
 }
 
@@ -147,5 +147,35 @@ func TestShortOutputKeepsTheTestsMessage(t *testing.T) {
 	run.Failure.Lines = []string{"Test (2C)", "a print", "another", "a third", "12:00:00 apply error"}
 	if got := strings.Join(run.shortOutput(3), "; "); got != "Test (2C); a print; 12:00:00 apply error" {
 		t.Error(got)
+	}
+}
+
+// explainerOf gives the failure of each test the same headline, with its own finding and source lines.
+type explainerOf map[string][]string
+
+func (explainerOf) Begin(string, int) []string { return nil }
+
+func (e explainerOf) End(run *Run) {
+	run.Cause, run.Finding, run.Places = "Observation: Too many RPCs were sent (many-rpcs)", e[run.Test][0], e[run.Test][1:]
+	run.Explained = []string{run.Cause, "details of " + run.Test}
+}
+
+func TestOnlyTheSameCauseRefersToAnEarlierExplanation(t *testing.T) {
+	retries := []string{"Server 1 sent the same AppendEntries 100 times in 3ms.", "raft.go:10", "raft.go:20"}
+	for name, c := range map[string]struct {
+		second []string
+		isSame bool
+	}{
+		"other numbers":   {[]string{"Server 2 sent the same AppendEntries 100 times in 7ms.", "raft.go:20"}, true},
+		"other lines":     {[]string{retries[0], "raft.go:30"}, false},
+		"another finding": {[]string{"The requests in 1s were: 90 of type heartbeat.", "raft.go:20"}, false},
+	} {
+		s := newScript(t, func(context.Context, string, int) virtual.Outcome { return failed("    config.go:9: too many RPCs\n") }, "TestA", "TestB")
+		s.Tracer = explainerOf{"TestA": retries, "TestB": c.second}
+		Do(context.Background(), s.Job)
+		text := s.out.String()
+		if strings.Contains(text, "as explained for") != c.isSame || (strings.Count(text, "details of") == 1) != c.isSame {
+			t.Errorf("%s:\n%s", name, text)
+		}
 	}
 }

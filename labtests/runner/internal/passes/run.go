@@ -71,14 +71,15 @@ type Tracer interface {
 // Run is one run of one test.
 type Run struct {
 	virtual.Outcome
-	Pass    int    // from 1
-	how     string // Outcome.How, which needs its output
-	Seed    uint64 // 0 if it had none
-	Repeat  string // the command that repeats it, if it had a seed
-	Begin   time.Time
-	Figures *Figures // nil if the test printed none
-	Load    Load
-	Blame   string // who else than the Raft may be at fault, if it failed
+	Pass     int    // from 1
+	how      string // Outcome.How, which needs its output
+	Seed     uint64 // 0 if it had none
+	Repeat   string // the command that repeats it, if it had a seed
+	Begin    time.Time
+	Figures  *Figures // nil if the test printed none
+	isSilent bool     // it printed none of the lab's lines
+	Load     Load
+	Blame    string // who else than the Raft may be at fault, if it failed
 	// Fallback is why the run was in real time although the job is in virtual time.
 	Fallback  string
 	restarted time.Time // when the second attempt started, if there was one
@@ -93,7 +94,7 @@ type Run struct {
 	Finding string          // what the trace shows, in one sentence
 	// FindingLines are the lines of the code behind the Finding of a run that passed.
 	FindingLines []string
-	// Cause is the headline of Explained. Failures with the same Cause are explained once.
+	// Cause is the headline of Explained.
 	Cause string
 	// Explained is the short explanation for the screen, and Report the full one for -v and the log.
 	Explained, Report []string

@@ -17,11 +17,10 @@ const mostAnnounced = 10
 
 // view says what happens, as it happens.
 type view struct {
-	job   *Job
-	next  int               // of a single pass: index of the test to be told of
-	early map[string]func() // of a single pass: ended before one that stands before it
-	// explained has, for each Cause that was printed in full, the test whose failure it explained.
-	explained map[string]string
+	job       *Job
+	next      int               // of a single pass: index of the test to be told of
+	early     map[string]func() // of a single pass: ended before one that stands before it
+	explained explanations
 	failed    map[string]int
 	order     []string // the tests that failed
 	plain     time.Duration
@@ -46,7 +45,7 @@ type running struct {
 }
 
 func newView(job *Job) *view {
-	return &view{job: job, early: map[string]func(){}, explained: map[string]string{}, failed: map[string]int{}, warned: map[string]bool{}, noticed: map[string]bool{}}
+	return &view{job: job, early: map[string]func(){}, failed: map[string]int{}, warned: map[string]bool{}, noticed: map[string]bool{}}
 }
 
 // write prints results, above what is drawn.
@@ -185,7 +184,7 @@ func (v *view) close(r *Report) {
 		r.table(&text)
 	}
 	if v.job.total() > 1 && (r.Skipped == 0 || r.Failed() > 1) {
-		r.failures(&text, v.explained)
+		r.failures(&text, &v.explained)
 	}
 	v.unread(&text, "", r.Runs...)
 	r.unnoticed(&text)

@@ -29,6 +29,7 @@ type Confirmation struct {
 	tree     *labtree.Tree
 	tests    int
 	estimate time.Duration
+	patience time.Duration    // see passes.Report.Patience
 	canSkip  bool             // the passes ran in virtual time, so -virtual would work
 	document *passes.Document // nil without -json
 }
@@ -73,6 +74,7 @@ func (s *session) planConfirmation(report *passes.Report, document *passes.Docum
 	c := s.confirmation
 	c.tests, c.document = len(s.goTestTests()), document
 	c.canSkip = !s.real
+	c.patience = report.Patience()
 	c.keepInit = c.keepInit || s.inits.areNeeded()
 	for _, row := range report.Rows() {
 		c.estimate += row.P50
@@ -133,11 +135,13 @@ func (c *Confirmation) goTest(ctx context.Context, record *passes.GoTestRecord) 
 		return "", err
 	}
 	view := &passes.PlainView{Out: c.results(), GoRoot: gotool.Root(s.goPath), Verbose: c.verbose}
-	err = s.runPlainInto(ctx, view)
+	watched, stop := view.Watch(ctx, c.patience)
+	defer stop()
+	err = s.runPlainInto(watched, view)
 	meter.End()
-	if errors.Is(err, cli.ErrFailed) || errors.As(err, new(*exec.ExitError)) {
+	if errors.Is(err, cli.ErrFailed) || errors.Is(err, passes.ErrHung) || errors.As(err, new(*exec.ExitError)) {
 		view.AddToLog(s.vetReport)
-		record.Log = view.Fail(c.newKeeper(), filepath.Base(c.tree.Dir), record.Repeat)
+		record.Log = view.Fail(err, c.newKeeper(), filepath.Base(c.tree.Dir), record.Repeat)
 		if view.Failed != nil {
 			fmt.Fprintln(c.results(), "    labrun: each test has passed in a process of its own; "+
 				"look for state that tests share, and for code that depends on timing")

@@ -34,19 +34,22 @@ func (s *session) runPlain(ctx context.Context, stdout *os.File) error {
 	meter := progress.New(os.Stderr)
 	s.announceBuild(ctx, meter)
 	meter.End()
-	args := s.plainArguments()
+	args, env, err := s.plainCommand(ctx)
+	if err != nil {
+		return err
+	}
 	if s.verbose {
 		fmt.Fprintf(os.Stderr, "labrun: %s\n", shell.Join(s.goPath, args...))
 	} else if s.showsSteps() {
 		short := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return len(arg) > 24 })
 		fmt.Fprintf(os.Stderr, "labrun: %s …\n", shell.Join("go", short...))
 	}
-	cmd := gotool.Command(ctx, s.overlay.Dir, s.env, s.goPath, args...)
+	cmd := gotool.Command(ctx, s.overlay.Dir, env, s.goPath, args...)
 	stderr := &buildFilter{out: os.Stderr}
 	cmd.Stdout, cmd.Stderr = stdout, stderr
-	err := gotool.Run(ctx, cmd)
+	err = gotool.Run(ctx, cmd)
 	switch output := stderr.errors.String(); {
-	case err == nil || output == "":
+	case err == nil, ctx.Err() != nil, output == "":
 		fmt.Fprint(os.Stderr, output) // warnings
 		return err
 	case vetHeading.MatchString(output):
@@ -57,12 +60,26 @@ func (s *session) runPlain(ctx context.Context, stdout *os.File) error {
 	}
 }
 
-func (s *session) plainArguments() []string {
-	vet := "-vet=off"
-	if s.wantsVet() {
-		vet = "-vet=" // go test's default, which the overlay's GOFLAGS turn off
+// plainCommand returns the arguments and the environment of go test. The user's GOFLAGS apply to the user's code.
+func (s *session) plainCommand(ctx context.Context) (args, env []string, err error) {
+	var users userFlags
+	if s.testsUsersCode(s.tree) {
+		if users, err = readUserFlags(ctx, s.goPath); err != nil {
+			return nil, nil, err
+		}
 	}
-	args := slices.Concat([]string{"test"}, s.flags, []string{vet, "-count=1", fmt.Sprint("-timeout=", s.realTimeout())})
+	setting, err := users.setting()
+	return s.plainArguments(users), append(slices.Clone(s.env), setting), err
+}
+
+func (s *session) plainArguments(users userFlags) []string {
+	args := slices.Concat([]string{"test"}, users.mergeInto(s.flags), []string{"-count=1"})
+	if !s.wantsVet() {
+		args = append(args, "-vet=off")
+	}
+	if _, isSet := users.lookup("timeout"); !isSet || s.timeout != 0 {
+		args = append(args, fmt.Sprint("-timeout=", s.realTimeout()))
+	}
 	if s.sel.Pattern != "" {
 		args = append(args, "-run="+s.sel.Pattern)
 	}
