@@ -26,7 +26,8 @@ $(PART_TARGETS): test-%: tools labrun $(if $(ON_C_HOST),c-host)
 
 ## Compare, serve and build
 compare: tools labrun ## compare Pontoon with etcd's, hashicorp's, TiKV's and a textbook Raft in a short run (LAB=/path/to/checkout adds its Raft; IMPL=pontoon,own; LIMIT=60s for each run)
-	@$(RUN_LABRUN) compare $(ROOT_FLAG) $(call option,-lab,LAB) $(call option,-impl,IMPL) $(RUN_LIMIT)
+	@$(RUN_LABRUN) compare $(ROOT_FLAG) $(call option,-lab,LAB) $(call option,-impl,IMPL) $(RUN_LIMIT) \
+	  -html $(call in_target,compare.html) -json $(call in_target,compare.json)
 
 serve: shimlib ## run three durable servers that speak the Redis protocol, until Ctrl-C
 	@set -o pipefail && . rust/ffi/progress.sh && with_progress "Building pontoon-kv, which takes about a minute the first time." \

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -18,11 +19,14 @@ func waitForHeartbeat(t *testing.T, dir string) error {
 	return edit(t, filepath.Join(dir, "raft.go"), "\trf.replicate()\n\treturn rf.lastIndex()", "\treturn rf.lastIndex()")
 }
 
+// comparesWithPontoon matches an answer that has a ratio.
+var comparesWithPontoon = regexp.MustCompile(`^One client, 16 B: yours [^:]*(than|ties with) pontoon`)
+
 // compare measures one row once, and returns the summary on one line.
 func (l *lab) compare(args ...string) (summary string, d *benchreport.Document) {
 	l.t.Helper()
 	file := filepath.Join(l.t.TempDir(), "results.json")
-	code, out, words := l.in(".", nil, append([]string{"compare", "-lab", l.dir, "-only", "^seq/3x2000x16$", "-repeats", "1", "-json", file}, args...)...)
+	code, out, words := l.in(".", nil, append([]string{"compare", "-lab", l.dir, "-only", "^seq/3x2000x16$", "-repeats", "1", "-json", file, "-html", file + ".html"}, args...)...)
 	if (code != 0) != strings.Contains(out, "FAILED") {
 		l.t.Fatalf("exit code %d\n%s%s", code, out, words)
 	}
@@ -41,7 +45,7 @@ func TestCompareHasRatiosForASlowRaft(t *testing.T) {
 		t.Errorf("the slow Raft has %+v", slow)
 	}
 	// The times depend on the machine, so this looks only at the form.
-	for _, want := range []string{"× own (first ", "Your Raft (own): Latency: ", "; textbook ", "Throughput with one client: ", "RPCs: "} {
+	for _, want := range []string{"One client, 16 B: yours is ", "× slower, first ", " textbook ", " RPCs ", "results.json.html and "} {
 		if !strings.Contains(summary, want) {
 			t.Errorf("%q is missing in: %s", want, summary)
 		}
@@ -62,10 +66,10 @@ func TestCompareMovesOtherRaftsOutOfACheckoutThatFitsOnlyItsOwn(t *testing.T) {
 				"func (cfg *config) publish(", "func unusual(rf *Raft) {\n\t_ = os.Args\n\t"+change+"\n}\n\nfunc (cfg *config) publish(")
 		})
 		summary, _ := l.compare("-impl", "pontoon,own", "-limit", "200ms")
-		if !strings.Contains(summary, "pontoon ran in the bundled lab, because it "+reason) || !strings.Contains(summary, "ms for a command; pontoon ") {
+		if !strings.Contains(summary, "pontoon ran in the bundled lab, because it "+reason) || !comparesWithPontoon.MatchString(summary) {
 			t.Error(summary)
 		}
-		if strings.Contains(summary, "The same for all") || !strings.HasSuffix(summary, "unfair to your Raft.") {
+		if strings.Contains(summary, "The same for all") || !strings.Contains(summary, "distorts the ratio.") {
 			t.Errorf("the report does not say that the networks differ: %s", summary)
 		}
 	}
@@ -94,7 +98,7 @@ func TestRaftOfAnotherCheckoutIsOnAnotherNetwork(t *testing.T) {
 	if d.Implementations[0].Lab != "" || d.Implementations[1].Lab == "" || d.Moved != nil {
 		t.Errorf("got %+v, of which %v are moved", d.Implementations, d.Moved)
 	}
-	if !strings.Contains(summary, "on another network)") || strings.Contains(summary, "The same for all") {
+	if !strings.Contains(summary, "†: on another network") || strings.Contains(summary, "The same for all") {
 		t.Errorf("the report does not say that the networks differ: %s", summary)
 	}
 	other.checkUntouched()
@@ -103,7 +107,7 @@ func TestRaftOfAnotherCheckoutIsOnAnotherNetwork(t *testing.T) {
 func TestCompareNamesARaftThatRanInNoRow(t *testing.T) {
 	t.Parallel()
 	summary, _ := studentLab(t, 2020, nil).compare("-impl", "own", "-only", "/snap100$")
-	if !strings.Contains(summary, "own was not measured: none of the selected rows") {
+	if !strings.Contains(summary, "yours was not measured: none of the selected rows") {
 		t.Error(summary)
 	}
 }
@@ -181,7 +185,7 @@ func TestEveryCommandStartsARaftAsItsHarnessDoes(t *testing.T) {
 	if code, out, words := l.check("-run", "first-election|each-save-of-append"); code != 0 || !strings.Contains(out, "2 of 2 scenarios passed") {
 		t.Errorf("labrun check: exit code %d\n%s%s", code, out, words)
 	}
-	if summary, _ := l.compare("-impl", "own,pontoon", "-limit", "200ms"); !strings.Contains(summary, "ms for a command; pontoon ") {
+	if summary, _ := l.compare("-impl", "own,pontoon", "-limit", "200ms"); !comparesWithPontoon.MatchString(summary) {
 		t.Errorf("labrun compare: %s", summary)
 	}
 }
@@ -196,4 +200,13 @@ func TestAttachWithAModuleForEachPackage(t *testing.T) {
 	}
 	l.must("detach")
 	l.checkContents(before)
+}
+
+func TestCompareGivesNoVerdictOnTheTestOfAnotherLab(t *testing.T) {
+	t.Parallel()
+	summary, d := studentLab(t, 2018, nil).compare("-impl", "pontoon,etcd", "-only", "^test/BasicAgree$")
+	cells := d.Sections[0].Rows[0].Cells
+	if !strings.Contains(summary, "other test") || cells[1].Passed != 1 || cells[1].Ratios != nil {
+		t.Errorf("%s\n%+v", summary, cells)
+	}
 }

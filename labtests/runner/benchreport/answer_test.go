@@ -9,7 +9,7 @@ import (
 // pacedRun is a run whose first n commands took firstMS each, and the later ones ten times as long.
 func pacedRun(implementation, repeat, finished int, firstMS float64) Run {
 	values := func(ms float64) map[string]float64 {
-		return map[string]float64{Throughput.Key: 1000 / ms, MedianLatency.Key: ms, rpcsKey: float64(2 + 2*implementation)}
+		return map[string]float64{Throughput.Key: 1000 / ms, MedianLatency.Key: ms, RPCs.Key: float64(2 + 2*implementation)}
 	}
 	run := Run{Implementation: implementation, Repeat: repeat, TimedOut: finished < 2000, Prefixes: map[int]map[string]float64{}}
 	for _, n := range []int{10, 90, 1000, 2000} {
@@ -27,7 +27,7 @@ func pacedRun(implementation, repeat, finished int, firstMS float64) Run {
 
 func documentOf(runs ...Run) *Document {
 	return &Document{
-		Format: Format, Yours: []int{1}, Implementations: []Implementation{{Name: "pontoon"}, {Name: "mine"}},
+		Format: Format, Yours: []int{1}, Implementations: []Implementation{{Name: "pontoon"}, {Name: "/home/me/6.5840"}},
 		Sections: []Section{{Figures: []Figure{Throughput, MedianLatency}, Rows: []Row{NewRow("seq/3", 2, runs)}}},
 	}
 }
@@ -39,19 +39,17 @@ func TestRatiosCompareEqualWork(t *testing.T) {
 	}{
 		"the other timed out": {
 			[]Run{pacedRun(0, 0, 2000, 1), pacedRun(0, 1, 2000, 1), pacedRun(1, 0, 99, 100)},
-			"100.00× mine (first 90 commands, one run) Your Raft (mine): Latency: 100 ms for a command; pontoon is 100 times as fast (first 90 commands). " +
-				"Throughput with one client: 10 commands a second; pontoon is 100 times as fast (first 90 commands). " +
-				"RPCs: 4 for a command; yours sends 2.0 times as many as pontoon (first 90 commands).",
+			"seq/3: yours is 100 times slower than pontoon (one run).",
 		},
-		"both timed out":      {[]Run{pacedRun(0, 0, 1500, 1), pacedRun(1, 0, 12, 4)}, "4.00× mine (first 10 commands, one run)"},
-		"the first timed out": {[]Run{pacedRun(0, 0, 95, 3), pacedRun(1, 0, 2000, 1)}, "pontoon takes 3.0 times as long"},
+		"both timed out":      {[]Run{pacedRun(0, 0, 1500, 1), pacedRun(1, 0, 12, 4)}, "pontoon 4.0× slower, first 10 TO"},
+		"the first timed out": {[]Run{pacedRun(0, 0, 95, 3), pacedRun(1, 0, 2000, 1)}, "pontoon 3.0× faster, first 90 TO"},
 		"one repeat timed out": {
 			[]Run{pacedRun(0, 0, 2000, 1), pacedRun(0, 1, 2000, 1), pacedRun(1, 0, 2000, 1), pacedRun(1, 1, 1999, 1)},
-			"1.00× mine (first 1,000 commands, tie) Your Raft (mine): Latency: 10 ms for a command; pontoon is about as fast (",
+			"pontoon tied, first 1,000 ",
 		},
-		"none timed out":   {[]Run{pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 2000, 2)}, "2.00× mine (one run)"},
-		"nothing finished": {[]Run{pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 0, 1)}, "mine timed out Your Raft (mine): Latency: it finished no command in time."},
-		"a run failed":     {[]Run{pacedRun(0, 0, 2000, 1), {Implementation: 1, Failure: "panic"}}, "Latency: no result, because seq/3 failed"},
+		"none timed out":   {[]Run{pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 2000, 2)}, "pontoon 2.0× slower 100 "},
+		"nothing finished": {[]Run{pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 0, 1)}, "seq/3: yours timed out."},
+		"a run failed":     {[]Run{pacedRun(0, 0, 2000, 1), {Implementation: 1, Failure: "panic"}}, "seq/3: yours failed."},
 	} {
 		file := filepath.Join(t.TempDir(), "results.json")
 		if err := documentOf(c.runs...).Write(file); err != nil {
@@ -80,10 +78,10 @@ func TestAnswerBlamesHeartbeatsOnlyIfTheLatencyFits(t *testing.T) {
 	}
 }
 
-func TestAnswerEndsWithTheBuildError(t *testing.T) {
+func TestAnswerBeginsWithTheBuildError(t *testing.T) {
 	d := documentOf(pacedRun(0, 0, 2000, 1))
 	d.Implementations[1].Failure = "/lab/raft.go:7:2: undefined: x"
-	if text := summaryOf(d); !strings.HasSuffix(text, "Your Raft (mine) does not build: /lab/raft.go:7:2: undefined: x") {
+	if text := summaryOf(d); !strings.HasPrefix(text, "yours does not build: /lab/raft.go:7:2: undefined: x") {
 		t.Error(text)
 	}
 }
@@ -91,7 +89,7 @@ func TestAnswerEndsWithTheBuildError(t *testing.T) {
 func TestRatioAcrossTwoNetworksIsMarked(t *testing.T) {
 	d := documentOf(pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 2000, 2))
 	d.Moved = []int{0}
-	for _, want := range []string{"2.00× mine (one run, on another network)", "pontoon is 2.0 times as fast (on another network)."} {
+	for _, want := range []string{"2.0 times slower than pontoon † (one run).", "2.0× slower †", "†: on another network"} {
 		if text := summaryOf(d); !strings.Contains(text, want) {
 			t.Errorf("%q is missing in: %s", want, text)
 		}

@@ -141,3 +141,20 @@ func (c Cell) value(key string) (float64, bool) {
 
 // partial reports whether any run timed out. Older documents have only TimedOut.
 func (c Cell) partial() bool { return c.TimedOut || c.Timeouts > 0 }
+
+// whyNoRatio says why the cell cannot be compared even on equal work. It is empty if it can.
+func (c Cell) whyNoRatio() string {
+	switch {
+	case c.Runs == 0:
+		return "did not run"
+	case c.Passed < c.Runs:
+		return "failed"
+	case c.partial() && c.Prefixes == nil:
+		return "timed out"
+	default:
+		return ""
+	}
+}
+
+// decides reports whether the cell's values can support a verdict.
+func (c Cell) decides() bool { return c.Runs > 1 && c.Passed == c.Runs && !c.partial() }

@@ -4,11 +4,13 @@
 package benchreport
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -66,7 +68,31 @@ type Figure struct {
 // Row is one test or scenario.
 type Row struct {
 	Name  string `json:"name"`
-	Cells []Cell `json:"cells"` // one for each implementation
+	Title string `json:"title,omitempty"` // the workload in a few words
+	Cells []Cell `json:"cells"`           // one for each implementation
+}
+
+const (
+	testPrefix = "test/"   // begins the name of a row that runs one of the lab's tests
+	sumPrefix  = "sum of " // begins the name of a row that adds up those, and so is no result of its own
+)
+
+func (r Row) title() string { return cmp.Or(r.Title, r.Name) }
+
+func (r Row) isTest() bool {
+	return strings.HasPrefix(r.Name, testPrefix) || strings.HasPrefix(r.Name, sumPrefix)
+}
+
+func (r Row) hasRun() bool {
+	return slices.ContainsFunc(r.Cells, func(c Cell) bool { return c.Runs > 0 })
+}
+
+// has reports whether any implementation has a value of the metric.
+func (r Row) has(f Figure) bool {
+	return slices.ContainsFunc(r.Cells, func(c Cell) bool {
+		_, ok := c.value(f.Key)
+		return ok
+	})
 }
 
 // Read returns the document in a file that Write wrote.

@@ -25,7 +25,7 @@ func FuzzReports(f *testing.F) {
 			return
 		}
 		d.Text(io.Discard)
-		d.Summary(io.Discard)
+		d.Summary(io.Discard, Files{})
 		d.Markdown(io.Discard)
 		d.Benchfmt(io.Discard)
 		d.HTML(io.Discard)

@@ -26,8 +26,9 @@ func reports(t *testing.T, d *Document) map[string]string {
 			t.Fatal(err)
 		}
 	}
+	summary := func(w io.Writer) { d.Summary(w, Files{}) }
 	all := map[string]string{}
-	for format, write := range map[string]func(io.Writer){"summary": d.Summary, "text": d.Text, "markdown": d.Markdown, "html": html} {
+	for format, write := range map[string]func(io.Writer){"summary": summary, "text": d.Text, "markdown": d.Markdown, "html": html} {
 		var out strings.Builder
 		write(&out)
 		report, _, _ := strings.Cut(out.String(), "<script")
@@ -36,8 +37,8 @@ func reports(t *testing.T, d *Document) map[string]string {
 	return all
 }
 
-// printedRatio matches a ratio with its range or name, and its mark if it has one.
-var printedRatio = regexp.MustCompile(`(\d\.\d\d)×(?: \([\d.–]+\)| [bc]\b)?( †| \(on another network\))?`)
+// printedRatio matches a ratio with its range or word, and its mark if it has one.
+var printedRatio = regexp.MustCompile(`(\d\.\d\d?)×(?: \([\d.–]+\)| worse)?( †)?`)
 
 func TestExactlyTheRatiosAcrossNetworksAreMarked(t *testing.T) {
 	const seq, direct = "seq/3x2000x16", "direct1/3x10000x16"
@@ -60,7 +61,7 @@ func TestExactlyTheRatiosAcrossNetworksAreMarked(t *testing.T) {
 		for i, lab := range c.labs {
 			d.Implementations[i].Lab = lab
 		}
-		wantsMark := map[string]bool{"2.00": c.marksB, "0.50": c.marksB, "4.00": c.marksC, "0.25": c.marksC}
+		wantsMark := map[string]bool{"2.0": c.marksB, "4.0": c.marksC, "2.00": c.marksB, "0.50": c.marksB, "4.00": c.marksC, "0.25": c.marksC}
 		for format, report := range reports(t, d) {
 			ratios := printedRatio.FindAllStringSubmatch(report, -1)
 			if len(ratios) < 2 {
@@ -79,7 +80,7 @@ func TestExactlyTheRatiosAcrossNetworksAreMarked(t *testing.T) {
 }
 
 func TestAnswerMarksRatiosOfAUsersRaftThatWasMoved(t *testing.T) {
-	for want, moved := range map[string][]int{"a takes 2.0 times as long (on another network).": {1}, "a takes 2.0 times as long.": {0, 1}} {
+	for want, moved := range map[string][]int{"yours is better than a †;": {1}, "yours is better than a;": {0, 1}} {
 		d := threeRafts("seq/3x2000x16")
 		d.Yours, d.Moved = []int{1}, moved
 		if summary := reports(t, d)["summary"]; !strings.Contains(summary, want) {
@@ -106,7 +107,24 @@ func TestSummaryNamesTheRaftsThatWereNotCompared(t *testing.T) {
 	d := threeRafts("seq/3x2000x16")
 	d.Sections[0].Rows[0].Cells[2] = Cell{}
 	d.Implementations[2].Failure = "no cargo"
-	if summary := reports(t, d)["summary"]; !strings.Contains(summary, "Not compared: c (see above).") {
+	if summary := reports(t, d)["summary"]; !strings.Contains(summary, "FAILED: c, not built: no cargo") {
 		t.Error(summary)
+	}
+}
+
+func TestTestsOfTwoLabsGetNoRatio(t *testing.T) {
+	d := threeRafts("test/BasicAgree")
+	d.Sections[0].Figures = []Figure{TestRPCs}
+	d.Moved = []int{2}
+	for format, report := range reports(t, d) {
+		hasRatioOfC := strings.Contains(report, "4.00×") || strings.Contains(report, "0.25×") || strings.Contains(report, "2*")
+		hasRatioOfB := strings.Contains(report, "2.00×") || strings.Contains(report, "0.50×") || strings.Contains(report, "4*")
+		if hasRatioOfC || !hasRatioOfB || !strings.Contains(report, "other test") {
+			t.Errorf("%s: %s", format, report)
+		}
+	}
+	d.DropRatiosOfOtherWork()
+	if cells := d.Sections[0].Rows[0].Cells; cells[1].Ratios == nil || cells[2].Ratios != nil {
+		t.Errorf("got %+v", cells)
 	}
 }

@@ -8,7 +8,7 @@ const same = 0.005
 // noise is the factor below which a difference is a tie.
 const noise = 1.15
 
-// verdictRule explains isTie and Cell.obstacle to the reader of a report.
+// verdictRule explains isTie and Cell.decides to the reader of a report.
 const verdictRule = "A ratio is a tie if its range over the repeats includes 1, or if the difference is below 15 %. " +
 	"A single run decides no verdict."
 

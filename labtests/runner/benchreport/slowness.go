@@ -4,9 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 const (
+	// heartbeatKey is the key of a value that only labrun's probe reports.
+	heartbeatKey = "heartbeat_ms"
 	// shortestPollMS is the least idle time of a command that suggests a timer. Polling loops usually sleep for 10 or 20 ms.
 	shortestPollMS = 4
 	// slowFactor is how many times as long as another Raft a slow one takes for a command.
@@ -18,7 +23,7 @@ const timerAdvice = "Check that Start sends the entry, and that a reply commits 
 
 // slownessRemark returns advice for a slow Raft, or else the textbook Raft's result. It returns "" if it has neither.
 func (d *Document) slownessRemark(yours int) string {
-	r, ok := d.rowWith("seq/", MedianLatency.Key, yours)
+	r, ok := d.sequentialRow(MedianLatency.Key, yours)
 	if !ok {
 		return ""
 	}
@@ -27,7 +32,7 @@ func (d *Document) slownessRemark(yours int) string {
 
 // heartbeatRemark returns a sentence if each command seems to wait for heartbeats, and otherwise "".
 func (d *Document) heartbeatRemark(yours int) string {
-	r, ok := d.rowWith("seq/", heartbeatKey, yours)
+	r, ok := d.sequentialRow(heartbeatKey, yours)
 	if !ok {
 		return ""
 	}
@@ -94,4 +99,50 @@ func (d *Document) textbookRemark(r Row, yours int) string {
 	}
 	return fmt.Sprintf("For comparison, the textbook Raft, which is written in the usual student style, took %s ms for a command%s%s.",
 		rounded(latency), d.conditions(r, yours, textbook, commands), ending)
+}
+
+// sequentialRow returns the first row with one client in which an implementation has a value.
+func (d *Document) sequentialRow(key string, implementation int) (Row, bool) {
+	for _, s := range d.Sections {
+		for _, r := range s.Rows {
+			if _, ok := r.Cells[implementation].value(key); ok && strings.HasPrefix(r.Name, "seq/") {
+				return r, true
+			}
+		}
+	}
+	return Row{}, false
+}
+
+// conditions says in parentheses if a ratio covers only the first commands, or two networks.
+func (d *Document) conditions(r Row, yours, other, commands int) string {
+	var all []string
+	if commands > 0 {
+		all = append(all, "first "+english.Plural(commands, "command", ""))
+	}
+	if !d.isSameNetwork(r, yours, other) {
+		all = append(all, otherNetwork)
+	}
+	if all == nil {
+		return ""
+	}
+	return " (" + strings.Join(all, ", ") + ")"
+}
+
+// references returns the implementations of a row by which a user's Raft counts as slow:
+// Pontoon and the textbook Raft, or else the first other one.
+func (d *Document) references(r Row, yours int) []int {
+	var usual, all []int
+	for i, impl := range d.Implementations {
+		if i == yours || r.Cells[i].whyNoRatio() != "" {
+			continue
+		}
+		all = append(all, i)
+		if slices.Contains([]string{"pontoon", "textbook"}, impl.Name) {
+			usual = append(usual, i)
+		}
+	}
+	if usual == nil {
+		return all[:min(len(all), 1)]
+	}
+	return usual
 }

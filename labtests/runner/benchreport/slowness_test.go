@@ -51,7 +51,7 @@ func TestTextbookResultCoversEqualWork(t *testing.T) {
 	d := documentOf()
 	d.Implementations = append(d.Implementations, Implementation{Name: "textbook"})
 	d.Sections[0].Rows[0] = NewRow("seq/3", 3, []Run{pacedRun(0, 0, 2000, 0.1), pacedRun(1, 0, 99, 3), pacedRun(2, 0, 1500, 2)})
-	if text := summaryOf(d); !strings.HasSuffix(text, "took 2.0 ms for a command (first 90 commands), and timed out too.") {
+	if text := summaryOf(d); !strings.Contains(text, "took 2.0 ms for a command (first 90 commands), and timed out too.") {
 		t.Error(text)
 	}
 }

@@ -20,9 +20,6 @@ type Standing struct {
 	Far             int      // of those, how many were lost by more than a tenth: all, because less is even
 }
 
-// sumPrefix begins the name of a row that adds up other rows, and so is no result of its own.
-const sumPrefix = "sum of "
-
 // Standings has one for each figure in which the first implementation can be
 // compared with another one.
 func (d *Document) Standings() []Standing {
@@ -47,7 +44,7 @@ func (d *Document) Standings() []Standing {
 }
 
 func (st *Standing) add(d *Document, r Row, f Figure) {
-	switch result := r.againstBest(f); result.verdict {
+	switch result := d.withSameWork(r).againstBest(f); result.verdict {
 	case won:
 		st.Won++
 	case tied:
@@ -64,14 +61,6 @@ type outcome struct {
 	loss    string  // if it lost: its value as a multiple of the other's, or "failed"
 	margin  float64 // if it lost: the factor by which the other is better
 	other   int     // the implementation that decided it
-}
-
-// advantage prints a loss as a ratio below 1, whichever way the metric points.
-func (o outcome) advantage() string {
-	if math.IsInf(o.margin, 1) {
-		return o.loss
-	}
-	return factor(1/o.margin) + "×"
 }
 
 // againstBest returns the first implementation's worst outcome against any other.
@@ -91,11 +80,11 @@ func (r Row) against(other int, f Figure) outcome {
 	_, hasMine := mine.value(f.Key)
 	_, hasTheirs := theirs.value(f.Key)
 	switch {
-	case !hasTheirs, theirs.obstacle() != "":
+	case !hasTheirs, !theirs.decides():
 		return outcome{verdict: undecided}
 	case mine.Passed < mine.Runs && mine.Runs > 1:
 		return outcome{verdict: lost, loss: "failed", margin: math.Inf(1)}
-	case !hasMine, mine.obstacle() != "":
+	case !hasMine, !mine.decides():
 		return outcome{verdict: undecided}
 	}
 	q, ok := r.quotient(0, other, f.Key)

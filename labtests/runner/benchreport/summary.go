@@ -4,196 +4,180 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"iter"
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"pontoon.dev/labrun/internal/layout"
 )
 
 const (
-	summaryWidth = 100
-	nameWidth    = 24 // of an implementation's name in a table
+	summaryWidth  = 100
+	summaryHeight = 40
+	nameWidth     = 24 // of an implementation's name in a table
 
-	testPrefix = "test/" // begins the name of a row that runs one of the lab's tests
+	// busyShare is the share of the CPUs from which other processes distort a measurement.
+	busyShare = 0.25
 )
 
-// shortNames are column headings for the metrics with long names, by key.
-var shortNames = map[string]string{MedianLatency.Key: "median", TailLatency.Key: "p99", PeakMemory.Key: "memory"}
+// YourName is what a summary calls the user's Raft, if there is only one.
+const YourName = "yours"
 
-// Summary writes a report of at most 100 columns. Unlike Text, it has ratios only for the first
-// metric of a section, a verdict below each row, and the main ratios at the end. Every ratio is the
-// first implementation's advantage.
-func (d *Document) Summary(w io.Writer) {
-	wrap(w, "", d.head())
-	for n, i := range d.Implementations {
-		sentence, _, _ := strings.Cut(i.About, ". ")
-		if !d.HasRun(n) {
-			sentence = "not run"
-		}
-		wrap(w, "  ", i.Name+": "+strings.TrimSuffix(sentence, ".")+".")
-	}
-	first := d.Implementations[0].Name
-	wrap(w, "", "Every ratio is the advantage of "+first+": above 1 it is better, and below 1 it is worse. "+
-		verdictRule+" A verdict compares "+first+" with the best of the others.")
-	for _, s := range d.Sections {
-		if !slices.Contains(s.ran(), true) {
-			continue
-		}
-		fmt.Fprintf(w, "\n%s\n", s.Title)
-		for _, term := range s.Terms {
-			wrap(w, "  ", term)
-		}
-		for _, r := range s.Rows {
-			if !strings.HasPrefix(r.Name, sumPrefix) {
-				fmt.Fprintln(w)
-				d.narrowTable(w, r, s.Figures)
-				wrap(w, "  ", d.rowVerdict(r, s.Figures))
-			}
-		}
-	}
-	fmt.Fprintln(w)
-	for i := range d.Implementations {
-		wrap(w, "", d.testResult(i))
-	}
-	for _, note := range d.notes() {
-		wrap(w, "", note)
-	}
-	for _, f := range d.Failures() {
-		wrap(w, "", fmt.Sprintf("FAILED: %s, %s: %s", f.Implementation, f.What, f.Why))
-	}
-	d.closing(w)
+// A summary is a document from the view of one implementation, its subject: the user's Raft, or else the first.
+type summary struct {
+	*Document
+	subject int
 }
 
-// narrowTable writes a row's table. The metrics that do not fit go into a second table below it.
-func (d *Document) narrowTable(w io.Writer, r Row, figures []Figure) {
-	figures = slices.DeleteFunc(slices.Clone(figures), func(f Figure) bool { return !r.has(f) })
-	if len(figures) == 0 {
-		wrap(w, "", r.Name+": no results")
+// Summary writes a report for one screen of 100 columns and 40 lines: the answer, a table for each
+// workload, and remarks. Its last line names the files with the details, and counts the remarks that did
+// not fit. Only more tables or implementations than labrun compare has by default make it longer.
+func (d *Document) Summary(w io.Writer, details Files) {
+	s := summary{Document: d}
+	if len(d.Yours) > 0 {
+		s.subject = d.Yours[0]
 	}
-	for len(figures) > 0 {
-		n := len(figures)
-		for n > 1 && widest(d.rowTable(r, figures[:n])) > summaryWidth {
-			n--
+	answer := s.answer()
+	if len(d.Yours) > 0 {
+		answer = append(answer, wrap(d.slownessRemark(s.subject))...)
+	}
+	blocks := slices.DeleteFunc(append([][]string{answer}, s.tables()...), func(block []string) bool { return block == nil })
+
+	const leastRemarkLines = 4
+	used := len(slices.Concat(blocks...)) + 1 // with the last line
+	remarks, omitted := fit(s.remarks(), max(summaryHeight-used, leastRemarkLines))
+	hasRoomForGaps := used+len(remarks)+len(blocks) <= summaryHeight
+	for _, block := range blocks {
+		fmt.Fprintln(w, strings.Join(block, "\n"))
+		if hasRoomForGaps {
+			fmt.Fprintln(w)
 		}
-		fmt.Fprint(w, d.rowTable(r, figures[:n]))
-		figures = figures[n:]
+	}
+	for _, line := range append(remarks, lastLine(details, omitted)) {
+		fmt.Fprintln(w, line)
 	}
 }
 
-// has reports whether any implementation has a value of the metric.
-func (r Row) has(f Figure) bool {
-	return slices.ContainsFunc(r.Cells, func(c Cell) bool {
-		_, ok := c.value(f.Key)
-		return ok
-	})
+// fit returns the lines of the paragraphs for which there is room, and the number of the others.
+func fit(paragraphs []string, room int) (lines []string, omitted int) {
+	for _, paragraph := range paragraphs {
+		if wrapped := wrap(paragraph); len(lines)+len(wrapped) <= room {
+			lines = append(lines, wrapped...)
+		} else {
+			omitted++
+		}
+	}
+	return lines, omitted
 }
 
-func (d *Document) rowTable(r Row, figures []Figure) string {
-	const ratioColumn = 3
-	names, units := []string{r.Name, "runs"}, []string{"", ""}
-	for _, f := range figures {
-		names = append(names, cmp.Or(shortNames[f.Key], f.Name))
-		units = append(units, f.Unit)
+func lastLine(details Files, omitted int) string {
+	label := "Details"
+	if omitted > 0 {
+		label += ", and " + layout.Count(omitted, "more note")
 	}
-	lines := [][]string{
-		slices.Insert(names, ratioColumn, "advantage"),
-		slices.Insert(units, ratioColumn, "of "+shorten(d.Implementations[0].Name)),
-	}
-	for i, c := range r.Cells {
-		if c.Runs == 0 {
-			continue
-		}
-		name := "  " + shorten(d.Implementations[i].Name)
-		above, below := advantageCells(i, figures[0])
-		equal, _ := r.equalWork(above, below)
-		line := []string{name, fmt.Sprint(c.Runs), c.markdown(figures[0]), d.ratio(equal, above, below, figures[0].Key)}
-		for _, f := range figures[1:] {
-			line = append(line, strings.TrimPrefix(c.text(f), "TO "))
-		}
-		lines = append(lines, line)
-	}
-	var table strings.Builder
-	layout.Table(&table, lines, 1)
-	return table.String()
+	paths := slices.DeleteFunc([]string{details.HTML, details.JSON}, func(path string) bool { return path == "" })
+	return label + ": " + cmp.Or(strings.Join(paths, " and "), "add -wide or -html FILE")
 }
 
-// rowVerdict names the metrics that the first implementation won, tied and lost.
-func (d *Document) rowVerdict(r Row, figures []Figure) string {
-	metrics := map[verdict][]string{}
-	for _, f := range figures {
-		result := r.againstBest(f)
-		name := cmp.Or(shortNames[f.Key], f.Name)
-		if result.verdict == lost {
-			name += " (" + d.marked(result.advantage(), r, 0, result.other) + ")"
-		}
-		metrics[result.verdict] = append(metrics[result.verdict], name)
+// name returns what the summary calls an implementation. Of a long name it keeps the end, where paths differ.
+func (s summary) name(implementation int) string {
+	if slices.Equal(s.Yours, []int{implementation}) {
+		return YourName
 	}
-	verbs := map[verdict]string{won: "wins", tied: "ties", lost: "loses"}
-	var clauses []string
-	for _, v := range []verdict{won, tied, lost} {
-		if len(metrics[v]) > 0 {
-			clauses = append(clauses, verbs[v]+" on "+strings.Join(metrics[v], ", "))
-		}
-	}
-	if len(clauses) == 0 {
-		return ""
-	}
-	return d.Implementations[0].Name + " " + strings.Join(clauses, "; ") + "."
-}
-
-// testResult says whether an implementation passed the lab tests that it ran. It is empty if it ran none.
-func (d *Document) testResult(implementation int) string {
-	var ran, failed []string
-	for _, s := range d.Sections {
-		for _, r := range s.Rows {
-			test, isTest := strings.CutPrefix(r.Name, testPrefix)
-			c := r.Cells[implementation]
-			if !isTest || c.Runs == 0 {
-				continue
-			}
-			ran = append(ran, test)
-			if c.Passed < c.Runs {
-				failed = append(failed, test)
-			}
-		}
-	}
-	name := d.Implementations[implementation].Name
-	switch {
-	case len(ran) == 0:
-		return ""
-	case len(failed) == 0:
-		return fmt.Sprintf("%s passed the lab tests that it ran: %s.", name, strings.Join(ran, ", "))
-	default:
-		return fmt.Sprintf("%s failed %d of %d lab tests: %s.", name, len(failed), len(ran), strings.Join(failed, ", "))
-	}
-}
-
-// shorten keeps the end of a long name, where paths differ.
-func shorten(name string) string {
-	letters := []rune(name)
+	letters := []rune(s.Implementations[implementation].Name)
 	if len(letters) <= nameWidth {
-		return name
+		return string(letters)
 	}
 	return "…" + string(letters[len(letters)-nameWidth+1:])
 }
 
-func widest(text string) int {
-	width := 0
-	for line := range strings.SplitSeq(text, "\n") {
-		width = max(width, utf8.RuneCountInString(line))
+// workloads yields the rows that ran and are not lab tests, each with the metrics that it has values for.
+func (s summary) workloads() iter.Seq2[Row, []Figure] {
+	return func(yield func(Row, []Figure) bool) {
+		for _, section := range s.Sections {
+			for _, r := range section.Rows {
+				figures := slices.DeleteFunc(slices.Clone(section.Figures), func(f Figure) bool { return !r.has(f) })
+				if len(figures) == 0 {
+					figures = section.Figures[:min(1, len(section.Figures))] // for the word "failed"
+				}
+				if r.hasRun() && !r.isTest() && !yield(r, figures) {
+					return
+				}
+			}
+		}
 	}
-	return width
 }
 
-// fullLine matches as much of a word as fits a line with the deepest indentation.
-var fullLine = regexp.MustCompile(fmt.Sprintf(`\S{%d}`, summaryWidth-4))
-
-// wrap writes a paragraph, unless it is empty. The lines after the first are indented by two more spaces.
-func wrap(w io.Writer, indent, text string) {
-	if strings.TrimSpace(text) != "" {
-		text = fullLine.ReplaceAllString(text, "$0 ")
-		fmt.Fprintln(w, strings.Join(layout.Wrap(text, indent, indent+"  ", summaryWidth), "\n"))
+// remarks returns the paragraphs below the tables, the most important first.
+func (s summary) remarks() []string {
+	all := []string{fmt.Sprintf("%s marks a value that beats %s, and %s a tie. On %s: %s.",
+		betterSign, s.name(s.subject), tieSign, layout.Count(s.CPUs, "CPU"), s.runCount())}
+	if s.hasTimeout() {
+		all = append(all, "TO: timed out, which is not a failed test. Its ratios compare only the first commands of both.")
 	}
+	if s.HasSeveralNetworks() {
+		all = append(all, otherNetworkSign+": "+otherNetwork+", in another lab. A delay in one lab's labrpc or Persister distorts the ratio.")
+	}
+	all = append(all, s.failures()...)
+	if s.Others >= busyShare {
+		all = append(all, fmt.Sprintf("Other processes used up to %.0f %% of the CPUs, so repeat this on an idle machine.", 100*s.Others))
+	}
+	for _, note := range s.Notes {
+		all = append(all, s.renamed(note))
+	}
+	return all
+}
+
+// renamed replaces the name of the user's Raft at the beginning of a note.
+func (s summary) renamed(note string) string {
+	if rest, ok := strings.CutPrefix(note, s.Implementations[s.subject].Name+" "); ok {
+		return s.name(s.subject) + " " + rest
+	}
+	return note
+}
+
+// failures returns the first failure of each implementation, beginning with the subject's. The tables show the others.
+func (s summary) failures() (all []string) {
+	const mostLetters = 3 * summaryWidth / 2
+	for _, i := range s.order() {
+		failures := slices.DeleteFunc(s.Failures(), func(f Failure) bool { return f.Implementation != s.Implementations[i].Name })
+		if len(failures) == 0 {
+			continue
+		}
+		text := fmt.Sprintf("FAILED: %s, %s: %s", s.name(i), failures[0].What, failures[0].Why)
+		if letters := []rune(text); len(letters) > mostLetters {
+			text = string(letters[:mostLetters]) + "…"
+		}
+		all = append(all, text)
+	}
+	return all
+}
+
+// order returns the implementations, with the subject first.
+func (s summary) order() []int {
+	all := []int{s.subject}
+	for i := range s.Implementations {
+		if i != s.subject {
+			all = append(all, i)
+		}
+	}
+	return all
+}
+
+func (d *Document) hasTimeout() bool {
+	return slices.ContainsFunc(d.Sections, func(s Section) bool {
+		return slices.ContainsFunc(s.Rows, func(r Row) bool { return slices.ContainsFunc(r.Cells, Cell.partial) })
+	})
+}
+
+// fullLine matches as much of a word as fits an indented line.
+var fullLine = regexp.MustCompile(fmt.Sprintf(`\S{%d}`, summaryWidth-2))
+
+// wrap returns the lines of a paragraph, or nil if it is empty. The lines after the first are indented.
+func wrap(text string) []string {
+	if strings.TrimSpace(text) == "" {
+		return nil
+	}
+	return layout.Wrap(fullLine.ReplaceAllString(text, "$0 "), "", "  ", summaryWidth)
 }

@@ -2,6 +2,7 @@ package benchreport
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -13,7 +14,7 @@ func rowOf(name string, values ...[]float64) Row {
 	for i, repeats := range values {
 		for repeat, value := range repeats {
 			run := Run{Implementation: i, Repeat: repeat, TimedOut: value < 0, Values: map[string]float64{}}
-			for _, f := range allMetrics {
+			for _, f := range append(allMetrics, TestRPCs, TestBytes) {
 				run.Values[f.Key] = math.Abs(value)
 			}
 			if value == 0 {
@@ -25,7 +26,7 @@ func rowOf(name string, values ...[]float64) Row {
 	return NewRow(name, len(values), runs)
 }
 
-var allMetrics = []Figure{Throughput, MedianLatency, TailLatency, CPU, PeakMemory}
+var allMetrics = []Figure{Throughput, MedianLatency, TailLatency, CPU, RPCs, PeakMemory}
 
 func TestVerdictOnMemory(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -62,10 +63,76 @@ func TestRatioLiesWithinItsRange(t *testing.T) {
 	}
 }
 
-func TestSummaryFitsAndNamesEveryResult(t *testing.T) {
+// comparison returns a document like that of labrun compare -lab. The user's Raft has the values yours, and the others 200 to 600.
+func comparison(yours ...float64) *Document {
+	d := &Document{CPUs: 2, Yours: []int{1}}
+	for _, name := range []string{"pontoon", "/home/me/6.5840", "etcd", "hashicorp", "tikv", "textbook"} {
+		d.Implementations = append(d.Implementations, Implementation{Name: name})
+	}
+	row := func(name string) Row {
+		return rowOf(name, []float64{600, 600}, yours, []float64{500, 500}, []float64{400, 400}, []float64{300, 300}, []float64{200, 200})
+	}
+	d.Sections = []Section{
+		{Figures: allMetrics, Rows: []Row{row("seq/3x2000x16"), row("seq/3x2000x1024"), row("outstanding64/3x20000x16")}},
+		{Figures: []Figure{TestRPCs, TestBytes}, Rows: []Row{row("test/BasicAgree"), row("test/RPCBytes"), row("sum of the tests")}},
+	}
+	return d
+}
+
+func linesOf(d *Document) []string {
+	var out strings.Builder
+	d.Summary(&out, Files{HTML: "compare.html", JSON: "compare.json"})
+	return strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
+}
+
+func TestSummaryFitsOneScreen(t *testing.T) {
+	for _, yours := range [][]float64{{2, 2}, {400, 400}, {-2}, {0, 0}, nil} {
+		for notes := range 12 {
+			d := comparison(yours...)
+			d.Others, d.Moved = 0.8, []int{2, 3, 4}
+			d.Notes = slices.Repeat([]string{strings.Repeat("a note ", 20)}, notes)
+			lines := linesOf(d)
+			text, last := strings.Join(lines, "\n"), lines[len(lines)-1]
+			if len(lines) > 40 || widest(lines) > 100 || !strings.HasSuffix(last, ": compare.html and compare.json") || strings.Contains(text, "6.5840") {
+				t.Fatalf("%d lines of %d columns:\n%s", len(lines), widest(lines), text)
+			}
+			if isComplete := strings.Count(text, "\na note") == notes; !isComplete && !strings.Contains(last, "more note") {
+				t.Fatalf("notes are left out in silence:\n%s", text)
+			}
+		}
+	}
+}
+
+func TestSummaryBeginsWithYoursAgainstEveryOther(t *testing.T) {
+	for want, yours := range map[string][]float64{
+		"yours is 100 to 300 times slower than the 5 others.":                                           {2, 2},
+		"yours is 2.0 to 6.0 times faster than the 5 others (one run).":                                 {1200},
+		"yours is faster than tikv and textbook; ties with hashicorp; is slower than pontoon and etcd.": {400, 400},
+		"yours failed.": {0, 0},
+	} {
+		if text := summaryOf(comparison(yours...)); !strings.HasPrefix(text, "seq/3x2000x16: "+want) {
+			t.Errorf("want %q at the beginning of: %s", want, text)
+		}
+	}
+}
+
+func TestSummaryMarksEveryLossAndTie(t *testing.T) {
+	text := summaryOf(comparison(400, 400))
+	for _, want := range []string{
+		"pontoon 1.5× slower 600* 600 600 600 600 600 etcd",
+		"hashicorp tied 400= 400= 400= 400= 400= 400= tikv",
+		"textbook 2.0× faster 200 200* 200* 200* 200* 200* ",
+		"RPCBytes, bytes 400 600 500 400= 300* 200*",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q is missing in: %s", want, text)
+		}
+	}
+}
+
+func TestSummaryKeepsItsWidthAndNamesEveryResult(t *testing.T) {
 	long := strings.Repeat("/directory", 15)
 	d := &Document{
-		CPUModel:        "Apple M2",
 		Implementations: []Implementation{{Name: "a"}, {Name: "b"}, {Name: long, About: long}},
 		Notes:           []string{"c is left out."},
 		Sections: []Section{{Figures: allMetrics, Rows: []Row{
@@ -74,17 +141,12 @@ func TestSummaryFitsAndNamesEveryResult(t *testing.T) {
 			rowOf("test/Two", []float64{1}, []float64{0}, nil),
 		}}},
 	}
-	var out strings.Builder
-	d.Summary(&out)
-	if width := widest(out.String()); width > 100 {
-		t.Errorf("the summary has %d columns:\n%s", width, &out)
+	if lines := linesOf(d); widest(lines) > 100 {
+		t.Errorf("the summary has %d columns:\n%s", widest(lines), strings.Join(lines, "\n"))
 	}
-	for _, want := range []string{
-		"(Apple M2)", "a wins on median, p99, CPU, memory; loses on throughput (0.50×).", "TO: timed out", "c is left out.",
-		"a passed the lab tests that it ran: One, Two.", "b failed 1 of 2 lab tests: Two.",
-	} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("%q is missing in\n%s", want, &out)
+	for _, want := range []string{" MB ", "TO: timed out", "c is left out.", "Two, RPCs 1 failed –", "FAILED: b, test/Two, 1 of 1 runs: one("} {
+		if text := summaryOf(d); !strings.Contains(text, want) {
+			t.Errorf("%q is missing in: %s", want, text)
 		}
 	}
 }
@@ -103,68 +165,42 @@ func TestCPUModelIsFoundInListings(t *testing.T) {
 
 func TestSummarySaysOnlyWhatWasMeasured(t *testing.T) {
 	for _, c := range []struct {
-		figure            Figure
-		a, b              []float64
-		runs, end, absent string
+		figure             Figure
+		a, b               []float64
+		runs, want, absent string
 	}{
-		{Throughput, []float64{8}, []float64{2}, "one run each", "4.00× b (one run)", "wins"},
-		{Throughput, []float64{8, 8}, []float64{-2}, "1 to 2 interleaved", "b timed out", "×"},
-		{Throughput, []float64{8, 8}, []float64{2, 2}, "of 2 interleaved", "4.00× b", "loses"},
-		{CPU, []float64{2, 2}, []float64{8, 8}, "of 2 interleaved", "4.00× b", "loses"},
-		{Throughput, []float64{11, 11}, []float64{10, 10}, "of 2 interleaved", "1.10× b (tie)", "wins"},
+		{Throughput, []float64{2}, []float64{8}, "one run each", "4.0 times slower than b (one run)", "8*"},
+		{Throughput, []float64{8, 8}, []float64{-2}, "1 to 2 interleaved", "b (it timed out)", "×"},
+		{Throughput, []float64{8, 8}, []float64{2, 2}, "of 2 interleaved", "b 4.0× faster 2 ", "slower"},
+		{Throughput, []float64{2, 2}, []float64{8, 8}, "of 2 interleaved", "b 4.0× slower 8* ", "faster"},
+		{CPU, []float64{2, 2}, []float64{8, 8}, "of 2 interleaved", "b 4.0× better 8 ", "worse"},
+		{CPU, []float64{8, 8}, []float64{2, 2}, "of 2 interleaved", "b 4.0× worse 2* ", "better"},
+		{Throughput, []float64{11, 11}, []float64{10, 10}, "of 2 interleaved", "a ties with b.", "faster"},
 	} {
-		d := &Document{
+		text := summaryOf(&Document{
 			Repeats:         3,
-			Implementations: []Implementation{{Name: "a"}, {Name: "b"}, {Name: "c", About: "a Raft"}},
+			Implementations: []Implementation{{Name: "a"}, {Name: "b"}, {Name: "c"}},
 			Sections:        []Section{{Figures: []Figure{c.figure}, Rows: []Row{rowOf("r", c.a, c.b, nil)}}},
-		}
-		var out strings.Builder
-		d.Summary(&out)
-		text := strings.Join(strings.Fields(out.String()), " ")
-		hasTrueCounts := strings.Contains(text, c.runs) && strings.Contains(text, "c: not run.")
-		if !hasTrueCounts || !strings.HasSuffix(text, c.end) || strings.Contains(text, c.absent) {
-			t.Errorf("%+v:\n%s", c, &out)
+		})
+		if !strings.Contains(text, c.runs) || !strings.Contains(text, c.want) || strings.Contains(text, c.absent) {
+			t.Errorf("%+v: %s", c, text)
 		}
 	}
 }
 
 func summaryOf(d *Document) string {
-	var out strings.Builder
-	d.Summary(&out)
-	return strings.Join(strings.Fields(out.String()), " ")
+	return strings.Join(strings.Fields(strings.Join(linesOf(d), " ")), " ")
 }
 
-func TestEveryRatioOfTheSummaryPointsTheSameWay(t *testing.T) {
-	for _, f := range allMetrics {
-		for _, isFirstBetter := range []bool{true, false} {
-			a, b, want := []float64{8, 8}, []float64{2, 2}, "4.00×"
-			if f.More != isFirstBetter {
-				a, b = b, a
-			}
-			if !isFirstBetter {
-				want = "0.25×"
-			}
-			text := summaryOf(&Document{
-				Implementations: []Implementation{{Name: "a"}, {Name: "b"}},
-				Sections:        []Section{{Figures: []Figure{f}, Rows: []Row{rowOf("r", a, b), rowOf("test/One", a, b)}}},
-			})
-			if count := strings.Count(text, want); count < 3 || count != strings.Count(text, "×") {
-				t.Errorf("%s: not all ratios are %s: %s", f.Name, want, text)
-			}
-		}
-	}
-}
-
-func TestSummaryExplainsTimeoutsOnceAndBesideTheLoad(t *testing.T) {
+func TestSummaryExplainsTimeoutsOnceAndNamesTheLoad(t *testing.T) {
 	timedOut := []float64{-1}
 	text := summaryOf(&Document{
 		Others:          0.8,
 		Implementations: []Implementation{{Name: "a"}, {Name: "b"}},
 		Sections:        []Section{{Figures: allMetrics, Rows: []Row{rowOf("r", timedOut, []float64{1}), rowOf("s", timedOut, timedOut)}}},
 	})
-	const end = "80 % of the CPUs, so repeat this on an idle machine. " +
-		"r, throughput: no verdict, because a timed out s, throughput: no verdict, because a timed out"
-	if strings.Count(text, "TO: timed out") != 1 || !strings.HasSuffix(text, end) {
+	namesLoad := strings.Contains(text, "80 % of the CPUs, so repeat this on an idle machine.")
+	if strings.Count(text, "TO: timed out") != 1 || !namesLoad || !strings.HasPrefix(text, "r: a timed out. s: a timed out.") {
 		t.Error(text)
 	}
 }

@@ -38,7 +38,7 @@ const (
 // about is what a reader has to know of an implementation.
 var about = map[string]string{
 	pontoon: "Pontoon with the settings of the lab: heartbeats every 150 ms, elections after 300 to 600 ms without one.",
-	etcd: "go.etcd.io/raft/v3 3.6 on a RawNode, MemoryStorage and the Persister, one save for each Ready: heartbeats every 100 ms, elections after 1 to 2 s, " +
+	etcd: "go.etcd.io/raft/v3 3.7 on a RawNode, MemoryStorage and the Persister, one save for each Ready: heartbeats every 100 ms, elections after 1 to 2 s, " +
 		"256 messages in flight, PreVote and CheckQuorum off (the library's defaults). Messages are etcd's protobuf; messages that are ready for one server share an RPC, and its reply carries the responses.",
 	hashi: "github.com/hashicorp/raft 1.8 with its defaults: timeouts of 1 s, 64 entries in an AppendEntries, PreVote; BatchApplyCh is on, and no log stays behind a snapshot. " +
 		"Its stores are in memory and in the Persister, messages are msgpack as on its network transport, and AppendEntries is not pipelined, because labrpc reorders messages.",
@@ -289,7 +289,8 @@ func (b *builder) probe(ctx context.Context, impl *implementation, p program) (s
 	if err != nil {
 		return "", err
 	}
-	_, err = b.run(ctx, b.work, gotool.Environ("PATH="+searched), labrun, args...)
+	// The user's GOFLAGS would apply only to the user's Raft.
+	_, err = b.run(ctx, b.work, gotool.Environ("PATH="+searched, "GOFLAGS=-buildvcs=false"), labrun, args...)
 	if err != nil {
 		return "", inUsersTerms(err, tree, impl.tree)
 	}

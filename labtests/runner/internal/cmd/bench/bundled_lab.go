@@ -14,6 +14,9 @@ import (
 // A checkout may be too old for a library, or a student may have changed the harness or labrpc so that only
 // their own Raft fits. The other Rafts are then measured in the bundled lab, so that there are still ratios.
 
+// failedInCheckout begins the reason for moving an implementation that was built, but did not start.
+const failedInCheckout = "it FAILED in this checkout: "
+
 // canMove reports whether the user's checkout may be what has made an implementation fail.
 func (b *builder) canMove(impl *implementation) bool {
 	isUnfetched := gotool.Unfetched(impl.output) != ""
@@ -49,13 +52,19 @@ func (b *builder) recordLabs(impls []*implementation, d *benchreport.Document) {
 		case !d.HasRun(i):
 		case impl.whyMoved != "":
 			d.Moved = append(d.Moved, i)
-			d.Notes = append(d.Notes, fmt.Sprintf("%s ran in the bundled lab, because %s.", impl.Name, strings.TrimSuffix(impl.whyMoved, ".")))
+			note := fmt.Sprintf("%s ran in the bundled lab, because %s.", impl.Name, strings.TrimSuffix(impl.whyMoved, "."))
+			if strings.HasPrefix(impl.whyMoved, failedInCheckout) {
+				d.Notes = slices.Insert(d.Notes, 0, note) // the short report may have room only for the first notes
+			} else {
+				d.Notes = append(d.Notes, note)
+			}
 		case impl.tree.Src != b.tree.Src:
 			d.Implementations[i].Lab = impl.tree.Src
 		}
 	}
 	if d.HasSeveralNetworks() {
 		dropClaimOfOneNetwork(d)
+		d.DropRatiosOfOtherWork()
 	}
 }
 

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -61,7 +62,7 @@ type Preset struct {
 	Only       string        // pattern of the default rows; empty: all but the slow ones
 	Limit      time.Duration // of one run, without -quick
 
-	// Short is for a first impression. The report fits 100 columns, -lab adds that checkout's Raft,
+	// Short is for a first impression. The report fits one screen, -lab adds that checkout's Raft,
 	// TiKV is built after all other runs, and runs that can decide nothing are not repeated.
 	Short bool
 }
@@ -140,13 +141,17 @@ func (p Preset) Run(ctx context.Context, args []string) error {
 	if d == nil {
 		return err
 	}
+	isSummary := !o.markdown && !o.wide
+	if isSummary && o.from == "" {
+		err = errors.Join(err, defaultDetails(&o.files))
+	}
 	switch {
 	case o.markdown:
 		d.Markdown(os.Stdout)
 	case o.wide:
 		d.Text(os.Stdout)
 	default:
-		d.Summary(os.Stdout)
+		d.Summary(os.Stdout, benchreport.Files{HTML: shortPath(o.files.HTML), JSON: shortPath(cmp.Or(o.files.JSON, o.from))})
 	}
 	err = errors.Join(err, o.files.Write(d))
 	if err == nil && o.from == "" && (d.FailedFirst() || o.hasFirstFailed) {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"pontoon.dev/labrun/benchreport"
 	"pontoon.dev/labrun/internal/labtree"
 )
@@ -44,6 +46,21 @@ func (r row) name() string {
 		name += fmt.Sprintf("/snap%d", r.snapshot)
 	}
 	return name
+}
+
+// title describes the row in a few words, for the short report. It is empty if only its name tells it from other rows.
+func (r row) title() string {
+	size := strings.Replace(humanize.IBytes(uint64(r.size)), ".0", "", 1)
+	switch {
+	case r.servers != 3, r.snapshot > 0:
+		return ""
+	case r.mode == "seq":
+		return "One client, " + size
+	case r.mode == "outstanding":
+		return fmt.Sprintf("%d in flight, %s", r.clients, size)
+	default:
+		return ""
+	}
 }
 
 // explainNames explains the first row of each mode, and the first with snapshots.
@@ -123,7 +140,7 @@ var (
 	median     = benchreport.MedianLatency
 	slowest    = benchreport.TailLatency
 	cpu        = benchreport.CPU
-	rpcs       = benchreport.Figure{Key: "rpcs_per_op", Name: "RPCs", Unit: "per op", Log: true}
+	rpcs       = benchreport.RPCs
 	memory     = benchreport.PeakMemory
 )
 
@@ -205,8 +222,8 @@ func testSection(tree *labtree.Tree) section {
 			"Seconds are mostly the tests' own waiting, and what an election takes with the Raft's timeouts.",
 		},
 		Figures: []benchreport.Figure{
-			{Key: "seconds", Name: "time", Unit: "s"}, {Key: "rpcs", Name: "RPCs", Log: true},
-			{Key: "bytes", Name: "bytes", Log: true}, {Key: "cpu_s", Name: "CPU", Unit: "s", Log: true},
+			{Key: "seconds", Name: "time", Unit: "s"}, benchreport.TestRPCs,
+			benchreport.TestBytes, {Key: "cpu_s", Name: "CPU", Unit: "s", Log: true},
 		},
 	}}
 	for _, test := range tree.Tests {

@@ -97,7 +97,9 @@ func (r *results) report(impls []*implementation, sections []section, d *benchre
 	for _, s := range sections {
 		var rows [][]benchreport.Run
 		for _, row := range s.rows {
-			s.Rows = append(s.Rows, benchreport.NewRow(row.name(), len(impls), r.byRow[row.name()]))
+			reduced := benchreport.NewRow(row.name(), len(impls), r.byRow[row.name()])
+			reduced.Title = row.title()
+			s.Rows = append(s.Rows, reduced)
 			rows = append(rows, r.byRow[row.name()])
 		}
 		if s.ID == "tests" && len(rows) > 1 {
@@ -135,7 +137,7 @@ func (b *builder) measure(
 		cannotStart := !done.started[t.implementation] && run.Values == nil
 		if cannotStart && ctx.Err() == nil && b.canMove(impl) {
 			o.hasFirstFailed = o.hasFirstFailed || t.implementation == 0
-			if err := b.rebuildInBundledLab(ctx, impl, sections, "it FAILED in this checkout: "+run.Failure); err != nil {
+			if err := b.rebuildInBundledLab(ctx, impl, sections, failedInCheckout+run.Failure); err != nil {
 				return err
 			}
 			if impl.can(t.row) {

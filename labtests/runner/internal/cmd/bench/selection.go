@@ -3,9 +3,9 @@ package bench
 import (
 	"cmp"
 	"fmt"
-	"path/filepath"
 	"slices"
 
+	"pontoon.dev/labrun/benchreport"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/plugin"
 )
@@ -36,12 +36,12 @@ func (b *builder) selectImplementations(o *options) (impls []*implementation, no
 		}
 		if o.addOwn && name == own {
 			impl.implied = true
-			impl.Name = checkoutName(b.tree, names)
+			impl.Name = benchreport.YourName
 			impl.About = fmt.Sprintf("the checkout's own Raft, in %s (%s).", b.tree.Raft, b.tree.Edition())
 		}
 		impl.deferred = o.short && i > 0 && name == plugin.TiKV // its first build takes minutes
 		if impl.implied && !impl.tree.Written() {
-			notes = append(notes, impl.Name+" is left out: its Raft is unfinished: like the course's skeleton, it sends no RPCs.")
+			notes = append(notes, "Your Raft is left out, because it is unfinished: like the course's skeleton, it sends no RPCs.")
 			continue
 		}
 		if why := impl.obstacle(); why != "" {
@@ -52,16 +52,4 @@ func (b *builder) selectImplementations(o *options) (impls []*implementation, no
 		impls = append(impls, impl)
 	}
 	return impls, notes, nil
-}
-
-// checkoutName returns the name of a checkout's directory, or "own" if that name is taken.
-func checkoutName(tree *labtree.Tree, taken []string) string {
-	name := filepath.Base(tree.Src)
-	if name == "src" {
-		name = filepath.Base(filepath.Dir(tree.Src))
-	}
-	if slices.Contains(taken, name) || name == textbook {
-		return own
-	}
-	return name
 }

@@ -30,13 +30,13 @@ func TestSelectionInACheckout(t *testing.T) {
 		written          bool
 		args, want, note string
 	}{
-		{2017, true, "", "pontoon mine etcd* tikv* textbook*", ""},
-		{2018, true, "", "pontoon mine etcd* tikv* textbook", ""},
-		{2020, true, "", "pontoon mine etcd* tikv* textbook", ""},
+		{2017, true, "", "pontoon yours etcd* tikv* textbook*", ""},
+		{2018, true, "", "pontoon yours etcd* tikv* textbook", ""},
+		{2020, true, "", "pontoon yours etcd* tikv* textbook", ""},
 		{2020, true, "-impl hashicorp,own", "hashicorp* own", ""},
-		{2021, true, "", "pontoon mine etcd* tikv textbook", ""},
-		{2026, true, "", "pontoon mine etcd tikv textbook", ""},
-		{2023, false, "", "pontoon etcd tikv textbook", "mine is left out: its Raft is unfinished"},
+		{2021, true, "", "pontoon yours etcd* tikv textbook", ""},
+		{2026, true, "", "pontoon yours etcd tikv textbook", ""},
+		{2023, false, "", "pontoon etcd tikv textbook", "Your Raft is left out, because it is unfinished"},
 		{2023, true, "-impl etcd,pontoon", "etcd pontoon", ""},
 		{2023, false, "-impl pontoon,own", "pontoon own", ""},
 	} {

@@ -17,7 +17,9 @@ Compares Pontoon with etcd-io/raft, hashicorp/raft, TiKV's raft and a textbook R
 the lab interface: one client with commands of 16 B and of 1 KiB, 64 commands in flight,
 and two of the lab's tests. labrun bench has all rows. A run that times out is not repeated,
 and is compared with as many commands of the others as it has finished.
-With -lab and without -impl, that checkout's Raft is added: labrun compare -lab ~/6.5840
+The report fits one screen. The details are written to compare.html and compare.json in
+labrun's cache, or to the files of -html and -json.
+With -lab and without -impl, that checkout's Raft is added as "yours": labrun compare -lab ~/6.5840
 In a project of labrun new, the default compares its Raft with Pontoon and TiKV's.
 
 ` + bench.Implementations,
