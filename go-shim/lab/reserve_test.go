@@ -22,13 +22,13 @@ func liveHeap() int {
 
 func TestHeapReserveFollowsTheStateAndEndsWithKill(t *testing.T) {
 	const commands, commandBytes = 64, 64 << 10
-	const logBytes = commands * commandBytes
+	const logBytes, keptBytes, tolerance = commands * commandBytes, 2 << 20, 1 << 20
 	synctest.Test(t, func(t *testing.T) {
 		before := liveHeap()
-		expect := func(when string, logs int) {
+		expect := func(when string, want int) {
 			t.Helper()
 			time.Sleep(5 * time.Second)
-			if got, want := liveHeap()-before, logs*logBytes; got < want-logBytes/2 || got > want+logBytes/2 {
+			if got := liveHeap() - before; got < want-tolerance || got > want+tolerance {
 				t.Errorf("%s: the heap has grown by %d bytes, want about %d", when, got, want)
 			}
 		}
@@ -45,11 +45,11 @@ func TestHeapReserveFollowsTheStateAndEndsWithKill(t *testing.T) {
 		}
 		expect("without commands", 0)
 		grow()
-		expect("with a long log", 3)
+		expect("with a long log", 3*logBytes)
 		rf.Snapshot(commands, []byte("short"))
-		expect("after a snapshot", 0)
+		expect("after a snapshot", keptBytes)
 		grow()
-		expect("with a long log again", 3)
+		expect("with a long log again", 3*logBytes)
 		rf.Kill()
 		expect("after Kill", 0)
 		runtime.KeepAlive(rf)

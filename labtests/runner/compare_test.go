@@ -204,7 +204,11 @@ func TestAttachWithAModuleForEachPackage(t *testing.T) {
 
 func TestCompareGivesNoVerdictOnTheTestOfAnotherLab(t *testing.T) {
 	t.Parallel()
-	summary, d := studentLab(t, 2018, nil).compare("-impl", "pontoon,etcd", "-only", "^test/BasicAgree$")
+	l := studentLab(t, 2018, func(src string) error {
+		return writeAll(src, "raft/agree_test.go", "package raft\n\nimport \"testing\"\n\n"+
+			`func TestBasicAgree2B(*testing.T) { println("  ... Passed --   0.5  5   32    3") }`)
+	})
+	summary, d := l.compare("-impl", "pontoon,etcd", "-only", "^test/BasicAgree$")
 	cells := d.Sections[0].Rows[0].Cells
 	if !strings.Contains(summary, "other test") || cells[1].Passed != 1 || cells[1].Ratios != nil {
 		t.Errorf("%s\n%+v", summary, cells)

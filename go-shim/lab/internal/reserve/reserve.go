@@ -13,14 +13,16 @@ const (
 	factor = 3
 	// blockBytes is the step in which a reserve changes. Growing by blocks leaves no garbage.
 	blockBytes = 256 << 10
+	// keptBlocks stay when the state shrinks. A log that snapshots keep short would allocate them again and again.
+	keptBlocks = 8
 )
 
 // A Reserve is heap in proportion to one server's state. The zero value is empty. It is not safe for concurrent use.
 type Reserve struct{ blocks [][]byte }
 
-// Follow resizes the reserve for a state of the given size. A size of 0 releases it.
+// Follow resizes the reserve for a state of the given size.
 func (r *Reserve) Follow(stateBytes int) {
-	want := stateBytes / (blockBytes / factor)
+	want := max(stateBytes/(blockBytes/factor), min(len(r.blocks), keptBlocks))
 	for len(r.blocks) < want {
 		block := make([]byte, blockBytes)
 		releasePages(block)
@@ -29,3 +31,6 @@ func (r *Reserve) Follow(stateBytes int) {
 	clear(r.blocks[want:])
 	r.blocks = r.blocks[:want]
 }
+
+// Release leaves the whole reserve to the collector.
+func (r *Reserve) Release() { r.blocks = nil }

@@ -25,7 +25,7 @@ var flagWord = regexp.MustCompile(`'([^']*)'|"([^"]*)"|(\S+)`)
 
 // readUserFlags asks go, because go env -w can set GOFLAGS too.
 func readUserFlags(ctx context.Context, goPath string) (userFlags, error) {
-	cmd := gotool.Command(ctx, "/", gotool.Environ("GOTOOLCHAIN=local", "GOWORK=off"), goPath, "env", "GOFLAGS")
+	cmd := gotool.Command(ctx, "/", gotool.Environ("GOTOOLCHAIN=local", "GOWORK=off"), goPath, "env", "-json=false", "GOFLAGS")
 	var out, words strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &words
 	if err := gotool.Run(ctx, cmd); err != nil {
