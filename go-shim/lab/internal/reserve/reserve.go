@@ -13,6 +13,8 @@ const (
 	factor = 3
 	// blockBytes is the step in which a reserve changes. Growing by blocks leaves no garbage.
 	blockBytes = 256 << 10
+	// leastBlocks is the smallest reserve. Go lets any heap grow to 4 MiB, and a smaller reserve would only take of that room.
+	leastBlocks = 4
 	// keptBlocks stay when the state shrinks. A log that snapshots keep short would allocate them again and again.
 	keptBlocks = 8
 )
@@ -22,7 +24,11 @@ type Reserve struct{ blocks [][]byte }
 
 // Follow resizes the reserve for a state of the given size.
 func (r *Reserve) Follow(stateBytes int) {
-	want := max(stateBytes/(blockBytes/factor), min(len(r.blocks), keptBlocks))
+	want := factor * stateBytes / blockBytes
+	if want < leastBlocks {
+		want = 0
+	}
+	want = max(want, min(len(r.blocks), keptBlocks))
 	for len(r.blocks) < want {
 		block := make([]byte, blockBytes)
 		releasePages(block)
