@@ -37,7 +37,7 @@ func (s summary) duel(r Row, other int, f Figure) (result duel, whyNot string) {
 // times returns the factor between the two values, which is at least 1.
 func (d duel) times() float64 { return max(d.value, 1/d.value) }
 
-// comparative says what the subject is if it has won or lost in a metric.
+// comparative says what an implementation is if it has won or lost in a metric.
 func comparative(v verdict, f Figure) string {
 	if f.Key == Throughput.Key {
 		return map[verdict]string{won: "faster", lost: "slower"}[v]

@@ -41,13 +41,13 @@ func TestRatiosCompareEqualWork(t *testing.T) {
 			[]Run{pacedRun(0, 0, 2000, 1), pacedRun(0, 1, 2000, 1), pacedRun(1, 0, 99, 100)},
 			"seq/3: yours is 100 times slower than pontoon (one run).",
 		},
-		"both timed out":      {[]Run{pacedRun(0, 0, 1500, 1), pacedRun(1, 0, 12, 4)}, "pontoon 4.0× slower, first 10 TO"},
-		"the first timed out": {[]Run{pacedRun(0, 0, 95, 3), pacedRun(1, 0, 2000, 1)}, "pontoon 3.0× faster, first 90 TO"},
+		"both timed out":      {[]Run{pacedRun(0, 0, 1500, 1), pacedRun(1, 0, 12, 4)}, "pontoon 4.0× faster, first 10 TO"},
+		"the first timed out": {[]Run{pacedRun(0, 0, 95, 3), pacedRun(1, 0, 2000, 1)}, "pontoon 3.0× slower, first 90 TO"},
 		"one repeat timed out": {
 			[]Run{pacedRun(0, 0, 2000, 1), pacedRun(0, 1, 2000, 1), pacedRun(1, 0, 2000, 1), pacedRun(1, 1, 1999, 1)},
 			"pontoon tied, first 1,000 ",
 		},
-		"none timed out":   {[]Run{pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 2000, 2)}, "pontoon 2.0× slower 100 "},
+		"none timed out":   {[]Run{pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 2000, 2)}, "pontoon 2.0× faster 100 "},
 		"nothing finished": {[]Run{pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 0, 1)}, "seq/3: yours timed out."},
 		"a run failed":     {[]Run{pacedRun(0, 0, 2000, 1), {Implementation: 1, Failure: "panic"}}, "seq/3: yours failed."},
 	} {
@@ -89,7 +89,7 @@ func TestAnswerBeginsWithTheBuildError(t *testing.T) {
 func TestRatioAcrossTwoNetworksIsMarked(t *testing.T) {
 	d := documentOf(pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 2000, 2))
 	d.Moved = []int{0}
-	for _, want := range []string{"2.0 times slower than pontoon † (one run).", "2.0× slower †", "†: on another network"} {
+	for _, want := range []string{"2.0 times slower than pontoon † (one run).", "2.0× faster †", "†: on another network"} {
 		if text := summaryOf(d); !strings.Contains(text, want) {
 			t.Errorf("%q is missing in: %s", want, text)
 		}

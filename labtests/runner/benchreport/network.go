@@ -34,11 +34,11 @@ func (d *Document) isSameNetwork(r Row, a, b int) bool { return d.labOf(r, a) ==
 // isSameWork reports whether two implementations did the same in a row.
 func (d *Document) isSameWork(r Row, a, b int) bool { return !r.isTest() || d.isSameNetwork(r, a, b) }
 
-// withSameWork returns the row without the cells whose work differs from the first implementation's.
-func (d *Document) withSameWork(r Row) Row {
+// withSameWork returns the row without the cells whose work differs from an implementation's.
+func (d *Document) withSameWork(r Row, implementation int) Row {
 	r.Cells = slices.Clone(r.Cells)
 	for i := range r.Cells {
-		if !d.isSameWork(r, 0, i) {
+		if !d.isSameWork(r, implementation, i) {
 			r.Cells[i] = Cell{}
 		}
 	}

@@ -38,7 +38,7 @@ func reports(t *testing.T, d *Document) map[string]string {
 }
 
 // printedRatio matches a ratio with its range or word, and its mark if it has one.
-var printedRatio = regexp.MustCompile(`(\d\.\d\d?)×(?: \([\d.–]+\)| worse)?( †)?`)
+var printedRatio = regexp.MustCompile(`(\d\.\d\d?)×(?: \([\d.–]+\)| better)?( †)?`)
 
 func TestExactlyTheRatiosAcrossNetworksAreMarked(t *testing.T) {
 	const seq, direct = "seq/3x2000x16", "direct1/3x10000x16"

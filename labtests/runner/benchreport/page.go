@@ -40,7 +40,7 @@ type pageCell struct{ Class, Text, Ratio, Why string }
 func (d pageData) Cell(f Figure, r Row, i int) pageCell {
 	c := r.Cells[i]
 	p := pageCell{Text: c.text(f), Ratio: d.ratio(r, i, 0, f.Key)}
-	q, compared := d.withSameWork(r).quotient(i, 0, f.Key)
+	q, compared := d.withSameWork(r, 0).quotient(i, 0, f.Key)
 	switch _, ok := c.value(f.Key); {
 	case !ok && c.Runs == 0:
 		p.Class, p.Text = "none", "not run"

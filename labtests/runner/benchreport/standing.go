@@ -44,7 +44,7 @@ func (d *Document) Standings() []Standing {
 }
 
 func (st *Standing) add(d *Document, r Row, f Figure) {
-	switch result := d.withSameWork(r).againstBest(f); result.verdict {
+	switch result := d.withSameWork(r, 0).againstBest(f); result.verdict {
 	case won:
 		st.Won++
 	case tied:

@@ -2,6 +2,7 @@ package benchreport
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -31,9 +32,18 @@ func (s summary) tables() (all [][]string) {
 	return append(all, s.testTable())
 }
 
-// workloadTable has a line for each implementation that ran.
+// workloadTable has a line for each implementation that ran. The numbers of first commands give way to the metrics.
 func (s summary) workloadTable(r Row, figures []Figure) []string {
-	head := []string{r.title(), s.name(s.subject) + " is"}
+	const labels = 2
+	if rows := s.workloadRows(r, figures, true); widest(tableLines(rows, labels)) <= summaryWidth {
+		return tableLines(rows, labels)
+	}
+	return narrowTable(s.workloadRows(r, figures, false), labels)
+}
+
+func (s summary) workloadRows(r Row, figures []Figure, countsCommands bool) [][]string {
+	const titleWidth = 18 // aligns the usual tables
+	head := []string{fmt.Sprintf("%-*s", titleWidth, r.title()), "against " + s.name(s.subject)}
 	for _, f := range figures {
 		head = append(head, cmp.Or(headings[f.Key], f.label())+" ")
 	}
@@ -42,7 +52,7 @@ func (s summary) workloadTable(r Row, figures []Figure) []string {
 		if r.Cells[i].Runs == 0 {
 			continue
 		}
-		row := []string{"  " + s.name(i), s.comparison(r, i, figures[0])}
+		row := []string{"  " + s.name(i), s.comparison(r, i, figures[0], countsCommands)}
 		for n, f := range figures {
 			text := r.Cells[i].markdown(f)
 			if n > 0 {
@@ -52,11 +62,11 @@ func (s summary) workloadTable(r Row, figures []Figure) []string {
 		}
 		rows = append(rows, row)
 	}
-	return narrowTable(rows, 2)
+	return rows
 }
 
-// comparison says what the subject is in comparison with another implementation, or why there is no ratio.
-func (s summary) comparison(r Row, other int, f Figure) string {
+// comparison says what another implementation is in comparison with the subject, or why there is no ratio.
+func (s summary) comparison(r Row, other int, f Figure, countsCommands bool) string {
 	if other == s.subject || r.Cells[s.subject].Runs == 0 {
 		return ""
 	}
@@ -64,11 +74,12 @@ func (s summary) comparison(r Row, other int, f Figure) string {
 	if whyNot != "" {
 		return "(" + whyNot + ")"
 	}
-	text := rounded(d.times()) + "× " + comparative(d.verdict, f)
+	opposite := map[verdict]verdict{won: lost, lost: won}
+	text := rounded(d.times()) + "× " + comparative(opposite[d.verdict], f)
 	if d.verdict == tied {
 		text = "tied"
 	}
-	if d.commands > 0 {
+	if d.commands > 0 && countsCommands {
 		text += ", first " + number(float64(d.commands))
 	}
 	return s.marked(text, r, s.subject, other)
@@ -108,7 +119,7 @@ func (s summary) testTable() []string {
 
 func (s summary) testLines(r Row, implementations []int) (rows [][]string) {
 	for n, f := range []Figure{TestRPCs, TestBytes} {
-		if n > 0 && !r.has(f) {
+		if n > 0 && !s.withSameWork(r, s.subject).has(f) {
 			continue
 		}
 		row := []string{"  " + strings.TrimPrefix(r.Name, testPrefix) + ", " + f.Name}
@@ -145,9 +156,7 @@ func narrowTable(rows [][]string, left int) []string {
 		for _, row := range rows {
 			part = append(part, row[:columns])
 		}
-		var table strings.Builder
-		layout.Table(&table, part, left)
-		lines = strings.Split(strings.TrimSuffix(table.String(), "\n"), "\n")
+		lines = tableLines(part, left)
 		if columns <= left+1 || widest(lines) <= summaryWidth {
 			break
 		}
@@ -160,6 +169,12 @@ func narrowTable(rows [][]string, left int) []string {
 		rest = append(rest, slices.Concat(row[:1], row[columns:]))
 	}
 	return append(lines, narrowTable(rest, 1)...)
+}
+
+func tableLines(rows [][]string, left int) []string {
+	var table strings.Builder
+	layout.Table(&table, rows, left)
+	return strings.Split(strings.TrimSuffix(table.String(), "\n"), "\n")
 }
 
 func widest(lines []string) (width int) {

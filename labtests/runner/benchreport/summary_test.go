@@ -119,9 +119,9 @@ func TestSummaryBeginsWithYoursAgainstEveryOther(t *testing.T) {
 func TestSummaryMarksEveryLossAndTie(t *testing.T) {
 	text := summaryOf(comparison(400, 400))
 	for _, want := range []string{
-		"pontoon 1.5× slower 600* 600 600 600 600 600 etcd",
+		"pontoon 1.5× faster 600* 600 600 600 600 600 etcd",
 		"hashicorp tied 400= 400= 400= 400= 400= 400= tikv",
-		"textbook 2.0× faster 200 200* 200* 200* 200* 200* ",
+		"textbook 2.0× slower 200 200* 200* 200* 200* 200* ",
 		"RPCBytes, bytes 400 600 500 400= 300* 200*",
 	} {
 		if !strings.Contains(text, want) {
@@ -171,10 +171,10 @@ func TestSummarySaysOnlyWhatWasMeasured(t *testing.T) {
 	}{
 		{Throughput, []float64{2}, []float64{8}, "one run each", "4.0 times slower than b (one run)", "8*"},
 		{Throughput, []float64{8, 8}, []float64{-2}, "1 to 2 interleaved", "b (it timed out)", "×"},
-		{Throughput, []float64{8, 8}, []float64{2, 2}, "of 2 interleaved", "b 4.0× faster 2 ", "slower"},
-		{Throughput, []float64{2, 2}, []float64{8, 8}, "of 2 interleaved", "b 4.0× slower 8* ", "faster"},
-		{CPU, []float64{2, 2}, []float64{8, 8}, "of 2 interleaved", "b 4.0× better 8 ", "worse"},
-		{CPU, []float64{8, 8}, []float64{2, 2}, "of 2 interleaved", "b 4.0× worse 2* ", "better"},
+		{Throughput, []float64{8, 8}, []float64{2, 2}, "of 2 interleaved", "b 4.0× slower 2 ", "times slower"},
+		{Throughput, []float64{2, 2}, []float64{8, 8}, "of 2 interleaved", "b 4.0× faster 8* ", "times faster"},
+		{CPU, []float64{2, 2}, []float64{8, 8}, "of 2 interleaved", "b 4.0× worse 8 ", "times worse"},
+		{CPU, []float64{8, 8}, []float64{2, 2}, "of 2 interleaved", "b 4.0× better 2* ", "times better"},
 		{Throughput, []float64{11, 11}, []float64{10, 10}, "of 2 interleaved", "a ties with b.", "faster"},
 	} {
 		text := summaryOf(&Document{
@@ -201,6 +201,18 @@ func TestSummaryExplainsTimeoutsOnceAndNamesTheLoad(t *testing.T) {
 	})
 	namesLoad := strings.Contains(text, "80 % of the CPUs, so repeat this on an idle machine.")
 	if strings.Count(text, "TO: timed out") != 1 || !namesLoad || !strings.HasPrefix(text, "r: a timed out. s: a timed out.") {
+		t.Error(text)
+	}
+}
+
+func TestWideTableLosesItsCountsBeforeItIsSplit(t *testing.T) {
+	slow := pacedRun(1, 0, 1500, 1e6)
+	for _, f := range allMetrics[2:] {
+		slow.Values[f.Key] = 100_000
+	}
+	d := documentOf(pacedRun(0, 0, 2000, 1), slow)
+	d.Sections[0].Figures = allMetrics
+	if text := summaryOf(d); strings.Contains(text, ", first") || strings.Count(text, " pontoon ") != 2 {
 		t.Error(text)
 	}
 }
