@@ -66,13 +66,13 @@ func (s summary) answerFor(r Row, f Figure) string {
 	}
 	names := map[verdict][]string{}
 	var factors []float64
-	remark := ""
+	singles := 0
 	for other := range r.Cells {
 		if d, whyNot := s.duel(r, other, f); whyNot == "" {
 			names[d.verdict] = append(names[d.verdict], s.marked(s.name(other), r, s.subject, other))
 			factors = append(factors, d.times())
 			if d.isSingle {
-				remark = " (one run)"
+				singles++
 			}
 		}
 	}
@@ -91,7 +91,14 @@ func (s summary) answerFor(r Row, f Figure) string {
 	if clauses == nil {
 		return fmt.Sprintf("has %s %s, and no other Raft to compare with", r.Cells[s.subject].text(f), f.Unit)
 	}
-	return strings.Join(clauses, "; ") + remark
+	switch text := strings.Join(clauses, "; "); singles {
+	case 0:
+		return text
+	case len(factors):
+		return text + " (one run)"
+	default:
+		return text + " (some ran once)"
+	}
 }
 
 // everyOther names the implementations that were compared in a row, and only counts them if they are many and none is missing.
