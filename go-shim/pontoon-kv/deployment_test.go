@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"go.yaml.in/yaml/v2"
+	"go.yaml.in/yaml/v4"
 	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 )
@@ -41,7 +41,7 @@ func TestAlertsUseExportedMetrics(t *testing.T) {
 		}
 	}
 	s := newStatefulSet(t, false)
-	s.must(yaml.UnmarshalStrict([]byte(deployFile(t, "alerts.yaml")), &file))
+	s.must(yaml.Load([]byte(deployFile(t, "alerts.yaml")), &file, yaml.WithKnownFields()))
 	s.scale(3)
 	s.await(0, s.Liveness)
 	if output, err := s.tool(0, "init"); err != nil {

@@ -4,7 +4,7 @@ go 1.27
 
 require (
 	// The embedded database that holds the example's state.
-	go.etcd.io/bbolt v1.4.3
+	go.etcd.io/bbolt v1.5.1
 	pontoon.dev/go-shim v0.0.0
 )
 
