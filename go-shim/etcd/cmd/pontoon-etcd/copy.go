@@ -3,6 +3,7 @@ package main
 import (
 	"crypto/sha256"
 	"fmt"
+	"go/version"
 	"io"
 	"maps"
 	"os"
@@ -135,6 +136,9 @@ func (m *module) writeModfile(shim, to string) error {
 		}
 	}
 	modfile := filepath.Join(to, "go.mod")
+	if err := m.keepGodebugDefaults(modfile); err != nil {
+		return err
+	}
 	if _, err := goCommand(m.root, "mod", "edit",
 		"-require="+shimPath+"@v0.0.0", "-replace="+shimPath+"="+shim,
 		"-require="+etcdPath+"@v0.0.0", "-replace="+etcdPath+"=./"+folder+"/etcd",
@@ -147,6 +151,24 @@ func (m *module) writeModfile(shim, to string) error {
 	}
 	// Pontoon's requirements can raise the versions of modules that the program imports itself.
 	_, err := goCommand(m.root, "list", "-mod=mod", "-modfile="+modfile, "-e", "-deps", "-test", "./...")
+	return err
+}
+
+// keepGodebugDefaults states the GODEBUG defaults that follow from a go.mod's go line.
+// Pontoon's modules raise that line, which would otherwise change how the program behaves.
+func (m *module) keepGodebugDefaults(modfile string) error {
+	type setting struct{ Key string }
+	var mod struct {
+		Go      string
+		Godebug []setting
+	}
+	if err := ask(&mod, m.root, "mod", "edit", "-json", modfile); err != nil {
+		return err
+	}
+	if mod.Go == "" || slices.Contains(mod.Godebug, setting{"default"}) {
+		return nil
+	}
+	_, err := goCommand(m.root, "mod", "edit", "-godebug=default="+version.Lang("go"+mod.Go), modfile)
 	return err
 }
 

@@ -132,3 +132,25 @@ func TestProgramWithAnOlderVersionOfPontoonsDependencyBuilds(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestProgramKeepsItsGodebugDefaults(t *testing.T) {
+	for _, own := range []string{"", "godebug default=go1.21\n", "godebug panicnil=1\n"} {
+		dir := write(t, "main.go", program, "go.mod", head+own+"require go.etcd.io/raft/v3 v3.6.0\n")
+		if _, err := goCommand(dir, "mod", "tidy"); err != nil {
+			t.Fatal(err)
+		}
+		if said, err := run(dir); err != nil {
+			t.Fatal(said, err)
+		}
+		defaults := func(modfile string) string {
+			out, err := goCommand(dir, "list", "-modfile="+modfile, "-f", "{{.DefaultGODEBUG}}", ".")
+			if err != nil {
+				t.Fatal(err)
+			}
+			return string(out)
+		}
+		if got, want := defaults(".pontoon/go.mod"), defaults("go.mod"); got != want {
+			t.Errorf("%q: the defaults on Pontoon are %q, want %q", own, got, want)
+		}
+	}
+}
