@@ -1,8 +1,8 @@
 // Package pinned keeps changes of files in the directory that was opened. A path can come to lead elsewhere while a
 // server runs, as after a late mount or a restore in place, and that other directory must stay as it is.
 //
-// Go 1.22 cannot work relative to an open directory, so each change follows a check of the path. A short race
-// remains: if the path changes between those two system calls, that one change reaches the other directory.
+// Each change follows a check of the path, because os.Root cannot open a directory that may be written but not listed.
+// A short race remains: if the path changes between those two system calls, that one change reaches the other directory.
 package pinned
 
 import (
