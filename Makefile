@@ -36,15 +36,16 @@ serve: shimlib ## run three durable servers that speak the Redis protocol, until
 
 build: shimlib labrun ## build libpontoon (target/release, and for Go programs) and labrun (target/labrun)
 
+# With make -j, cargo and rustc would warn that they cannot reach the job server that MAKEFLAGS names.
 tools:
 	@[ -x rust/ffi/tools.sh ] || { echo "The scripts are not executable: use git clone, or unpack the archive with unzip or tar." >&2; exit 2; }
-	@rust/ffi/tools.sh
+	@MAKEFLAGS= rust/ffi/tools.sh
 
 # Before version 4.4, make does not pass the variables of its command line to $(shell).
 RUST_SETTINGS = $(foreach name,CARGO GO PATH RUSTC RUSTFLAGS RUSTUP_TOOLCHAIN,$(if $(filter command,$(origin $(name))),$(name)=$(call quote,$($(name)))))
 HAS_RUST := $(shell $(RUST_SETTINGS) bash rust/ffi/tools.sh rust 2>/dev/null && echo yes)
 labrun: $(if $(HAS_RUST),shimlib) ## build labrun, a single file that needs only Go to run
-	@labtests/runner/build.sh $(call quote,$(TARGET))
+	@MAKEFLAGS= labtests/runner/build.sh $(call quote,$(TARGET))
 
 BINDIR = # not from the environment
 install: labrun ## install labrun into BINDIR=/directory (or PREFIX, which means the same), or where go install puts programs
@@ -57,7 +58,7 @@ release: ## tag VERSION on a commit that adds the libraries, so that Go modules 
 	@labtests/runner/internal/dist/release.sh "$(VERSION)" $(PLATFORMS)
 
 shimlib: tools
-	@go-shim/shimlib.sh
+	@MAKEFLAGS= go-shim/shimlib.sh
 
 # The library is replaced by a rename, because a running test may have loaded the old one.
 c-host: shimlib
