@@ -224,7 +224,9 @@ func TestFixtureAtAnotherAddressOpensAfterTheAdvisedRecovery(t *testing.T) {
 			c.startAll(c.all)
 			c.settleAll(c.all)
 			for _, p := range c.all {
-				c.expect(p, "DBSIZE", ":8")
+				// The fixtures' other two keys expire, so their presence depends on today's date.
+				c.expect(p, "EXISTS plain empty binary\xff\x00 counter padding later", ":6")
+				c.expect(p, "EXISTS deleted", ":0")
 				c.expect(p, "GET plain", "value+appended")
 				c.expect(p, "GET counter", "42")
 			}
