@@ -78,11 +78,9 @@ impl Visit<'_> for Sites {
         }
     }
 
-    fn visit_arm(&mut self, arm: &syn::Arm) {
-        if let Some((_, guard)) = &arm.guard {
-            self.add_condition("negate", guard);
-        }
-        visit::visit_arm(self, arm);
+    fn visit_pat_guard(&mut self, pattern: &syn::PatGuard) {
+        self.add_condition("negate", &pattern.guard);
+        visit::visit_pat_guard(self, pattern);
     }
 
     fn visit_expr_if(&mut self, branch: &syn::ExprIf) {
@@ -117,7 +115,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
 fn lists_each_kind_and_skips_bindings_constants_and_tests() {
     let source = "/// §5
         fn f() { if a && b <= c && d { g()?; return; } if let Some(x) = y && z { x += u || v; } }
-        fn h() { let Some(x) = y else { stop(); }; }
+        fn h() { let Some(x) = y else { stop(); }; match x { 1 if w => {} _ => {} } }
         const C: bool = 1 < 2;
         #[cfg(test)] mod tests { fn t() { g(); } }";
     let mut sites = Sites::default();
@@ -126,6 +124,6 @@ fn lists_each_kind_and_skips_bindings_constants_and_tests() {
     assert_eq!(
         sites.0.into_iter().map(describe).collect::<Vec<_>>().join(", "),
         "negate a && b <= c && d, true d, true a, true b <= c, boundary b <= c, drop g()?;, \
-         true z, drop x += u || v;, false u, false v"
+         true z, drop x += u || v;, false u, false v, negate w"
     );
 }
