@@ -116,14 +116,18 @@ func (st status) isSameServer(other status) bool {
 	return other.ID == st.ID && other.Cluster == st.Cluster && other.Address == st.Address
 }
 
-// sharesHistory reports whether the positions of two servers belong to one cluster.
+// sharesHistory reports whether the positions of two servers belong to one cluster. A copy has its original's server
+// ID, so those two list each other even after their histories have parted.
 func (st status) sharesHistory(other status) bool {
+	if st.ID == other.ID {
+		return st.Cluster == other.Cluster
+	}
 	return slices.Contains(st.Servers, other.ID) && slices.Contains(other.Servers, st.ID)
 }
 
 const (
 	// compareByHand is the advice for a peer whose last entry is not known.
-	compareByHand = "compare its directory with pontoon-kv check, and recover from it instead if that is later and each lists the other"
+	compareByHand = "compare its directory with pontoon-kv check, and recover from it instead if that is later, has another server ID, and each lists the other"
 	// keepBoth precedes the advice for a peer that may be of another cluster.
 	keepBoth = "Each may have writes that the other lacks, and their entries cannot be compared, so check the data of both before you choose. "
 )

@@ -175,6 +175,26 @@ func TestWaitingServerComparesNoEntryOfAnotherCluster(t *testing.T) {
 	})
 }
 
+func TestWaitingCopyDoesNotRankItsOriginal(t *testing.T) {
+	run(t, "abcd", func(s *site) {
+		s.peers = "abc"
+		s.create("abc")
+		s.crash("abc")
+		s.copyDir("c", "d")
+		s.must(cluster.Recover(s.dir("d"), address("d")))
+		s.peers = "d"
+		s.start("d")
+		s.settle("d")
+		s.write("d")
+		s.crash("d")
+		s.must(cluster.Recover(s.dir("d"), address("d")))
+		s.peers = "cd"
+		s.start("cd")
+		time.Sleep(10 * time.Second)
+		s.is(s.servers["d"].Health(), raft.ErrNoLeader, "Each may have writes that the other lacks")
+	})
+}
+
 func TestCheckDoesNotListTheOldServersAfterASnapshotHasHiddenARecovery(t *testing.T) {
 	run(t, "abc", func(s *site) {
 		s.loseMajority()

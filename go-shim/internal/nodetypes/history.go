@@ -24,7 +24,7 @@ type History struct {
 	// Recovered was Last at the latest restore or recovery. It is zero if the log shows none.
 	Recovered Position
 	// Servers has the members at Last, if they are known. No cluster ID from before a recovery is stored, and a snapshot
-	// hides the recovery. So two positions belong to one cluster only if each log lists the other's server.
+	// hides the recovery. So two positions belong to one cluster only if they are of different servers, and each lists the other.
 	Servers []uint64
 }
 
@@ -35,7 +35,7 @@ func (h History) EndsAtRecovery() bool { return h.Recovered.Index > 0 && h.Last 
 func (h History) RecoveryNote() string {
 	switch {
 	case h.EndsAtRecovery() && len(h.Servers) > 1:
-		return fmt.Sprintf("It was recovered at %v and has no later write. Compare it only with a directory that it lists, "+
+		return fmt.Sprintf("It was recovered at %v and has no later write. Compare it only with another server that it lists, "+
 			"and that lists this server too.", h.Recovered)
 	case h.EndsAtRecovery():
 		return fmt.Sprintf("It was restored or recovered at %v and has no later write. That entry belongs to the cluster "+
