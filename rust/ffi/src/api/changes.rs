@@ -17,7 +17,7 @@ use crate::stored::read_change;
 /// Set `only_caught_up` to 1 to avoid adding a voter that would delay commits. The call then fails
 /// unless each new voter is already a learner (a non-voting member) that keeps up with the log.
 /// With identities, the call also fails with BUSY if half or more of the resulting voters are down (no
-/// reply for an election timeout), have never replied, or are still catching up after they started empty.
+/// reply for an election timeout), have not replied to this leader, or are still catching up after they started empty.
 /// Add the new servers as learners, and retry when they and the existing voters have caught up.
 ///
 /// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE, DECODE,

@@ -86,6 +86,7 @@ var reasons = map[string]map[string]string{"lab": {
 	"finalizes-during-change":     noIdentity,
 	"id-without-roster":           noIdentity,
 	"needs-unknown-voters":        noIdentity,
+	"needs-unheard-voters":        noIdentity,
 	"needs-down-voters":           noIdentity,
 	"needs-unadmitted-voters":     noIdentity,
 	"backs-off-at-once":           noFlow,
