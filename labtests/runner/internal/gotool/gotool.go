@@ -32,7 +32,7 @@ func FindGo(dir string) (string, error) {
 
 // Root returns the GOROOT of the go command at path, or "" if the command fails.
 func Root(path string) string {
-	cmd := exec.Command(path, "env", "GOROOT")
+	cmd := exec.Command(path, "env", "-json=false", "GOROOT")
 	cmd.Env = Environ("GOTOOLCHAIN=local")
 	out, err := cmd.Output()
 	if err != nil {

@@ -194,3 +194,10 @@ func TestSecondSignalKills(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestRootIsAPathWhateverGOFLAGSHas(t *testing.T) {
+	t.Setenv("GOFLAGS", "-json")
+	if root := Root("go"); !filepath.IsAbs(root) {
+		t.Errorf("got %q", root)
+	}
+}

@@ -38,7 +38,7 @@ func findGo(tree *labtree.Tree) (goCommand, error) {
 	if tree.Layout == labtree.GOPATH {
 		c.env = append(c.env, "GOPATH="+tree.GoPath+string(filepath.ListSeparator)+build.Default.GOPATH)
 	}
-	ask := exec.Command("go", "env", "GOVERSION")
+	ask := exec.Command("go", "env", "-json=false", "GOVERSION")
 	ask.Dir, ask.Env = tree.Raft, c.env
 	out, _ := ask.Output() // gotool.Find reports a go that is missing or broken
 	if own := strings.TrimSpace(string(out)); version.IsValid(own) && version.Compare(own, gotool.Oldest) < 0 {
