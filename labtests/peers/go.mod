@@ -24,7 +24,7 @@ require (
 	github.com/mattn/go-colorable v0.1.17 // indirect
 	github.com/mattn/go-isatty v0.0.24 // indirect
 	golang.org/x/sys v0.51.0 // indirect
-	golang.org/x/text v0.22.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 )
 
 replace pontoon.dev/go-shim => ../../go-shim
