@@ -52,9 +52,6 @@ func Do(ctx context.Context, job *Job) *Report {
 	}
 	defer e.probe.stop()
 	e.view = newView(job)
-	if job.Obstacle != "" {
-		e.view.warn("the tests run in real time: " + job.Obstacle)
-	}
 	begin := time.Now()
 	tick := time.NewTicker(refresh)
 	defer tick.Stop()
@@ -106,7 +103,7 @@ func (e *engine) begin(ctx context.Context) bool {
 	run := &Run{Outcome: virtual.Outcome{Test: e.queue[0]}, Pass: e.pass, Begin: time.Now()}
 	e.queue = e.queue[1:]
 	e.running[run] = run.Test
-	run.Fallback = cmp.Or(e.Obstacle, e.realTime[run.Test])
+	run.Fallback = e.realTime[run.Test]
 	settings := e.traceSettings(run)
 	go func() {
 		e.execute(ctx, run, settings)

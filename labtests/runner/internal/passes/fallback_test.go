@@ -71,15 +71,6 @@ func TestObstacleWithoutFallbackFailsOneTest(t *testing.T) {
 	}
 }
 
-func TestKnownObstacleSkipsVirtualTime(t *testing.T) {
-	s, repeated := fallbackScript(t, passed(""))
-	s.Obstacle = "no patch"
-	Do(t.Context(), s.Job)
-	if len(s.order) > 0 || len(*repeated) != 3 || s.err.String() != "labrun: the tests run in real time: no patch\n" {
-		t.Errorf("in virtual time %v, in real time %v, and printed %q", s.order, *repeated, &s.err)
-	}
-}
-
 // firstAttemptTracer finds a rule violation in the first recording only.
 type firstAttemptTracer struct{ begun, ended int }
 

@@ -36,9 +36,6 @@ type Job struct {
 	// Fallback runs a test in real time if virtual time cannot run it. If it is nil, such a
 	// test fails.
 	Fallback func(ctx context.Context, test string, settings ...string) virtual.Outcome
-	// Obstacle is why no test can run in virtual time, if that is known in advance. It needs
-	// a Fallback.
-	Obstacle string
 	// Seeds is nil if the runs have none.
 	Seeds *Seeds
 	// Verify is true if Once runs every seed twice.
