@@ -97,7 +97,7 @@ func (s *Server) checkNewCluster() error {
 	own := s.status("")
 	var obstacles []string
 	for _, peer := range slices.DeleteFunc(s.askAllPeers(s.ctx), own.isSameServer) {
-		if obstacle := obstacleOf(peer, own); obstacle != "" {
+		if obstacle := obstacleOf(peer); obstacle != "" {
 			obstacles = append(obstacles, obstacle)
 		}
 	}
@@ -116,45 +116,32 @@ func (st status) isSameServer(other status) bool {
 	return other.ID == st.ID && other.Cluster == st.Cluster && other.Address == st.Address
 }
 
-// sharesHistory reports whether the positions of two servers belong to one cluster. A copy has its original's server
-// ID, so those two list each other even after their histories have parted.
-func (st status) sharesHistory(other status) bool {
-	if st.ID == other.ID {
-		return st.Cluster == other.Cluster
-	}
-	return slices.Contains(st.Servers, other.ID) && slices.Contains(other.Servers, st.ID)
-}
-
-const (
-	// compareByHand is the advice for a peer whose last entry is not known.
-	compareByHand = "compare its directory with pontoon-kv check, and recover from it instead if that is later, has another server ID, and each lists the other"
-	// keepBoth precedes the advice for a peer that may be of another cluster.
-	keepBoth = "Each may have writes that the other lacks, and their entries cannot be compared, so check the data of both before you choose. "
-)
+// compareFirst is the advice for a peer that may have data. A server cannot rank two directories itself: no cluster ID
+// from before a recovery is stored, and server IDs repeat in copies and where they were chosen.
+const compareFirst = "compare both directories with pontoon-kv check, as docs/recover.md says under Compare directories. " +
+	"If they cannot be compared, each may have writes that the other lacks, so check the data of both before you choose. " +
+	"Recover from the chosen one, and only then move the other's files aside"
 
 // obstacleOf returns why a peer keeps a restored or recovered server waiting, with the remedy. It returns "" for an empty
 // peer.
-func obstacleOf(peer status, own status) string {
+func obstacleOf(peer status) string {
 	switch {
 	case errors.Is(peer.err, transporterr.ErrOtherProtocol):
 		return peer.String() + ": correct the peers"
 	case peer.err != nil:
 		return peer.String() + ", and may still serve: check the network and the certificates, or correct the peers if this directory is a copy. " +
-			"If that server is stopped, " + compareByHand + ". Otherwise move any files of it aside, and start it empty. " +
+			"If that server is stopped and has no data, start it. If it has data, " + compareFirst + ". " +
 			"Only if it is gone for good, with any writes that only it had, keep it from starting again, since a majority of the old servers would serve as a second cluster, " +
 			"and restart every server without it in the peers"
 	case peer.IsHeld:
-		return peer.String() + ": keep only one such directory. " + adviseOnRival(peer, own)
+		return peer.String() + ": keep only one such directory. " + adviseOnRival(peer)
 	case peer.Leader != "":
-		risk := keepBoth
-		if peer.sharesHistory(own) {
-			risk = ""
-		}
-		return peer.String() + ", which has a leader and may have later writes. " + risk + "To keep that cluster, move this server's files aside. " +
+		return peer.String() + ", which has a leader and may have later writes. Unless this directory came from that cluster, " +
+			"each may have writes that the other lacks. To keep that cluster, move this server's files aside. " +
 			"To give it up, stop its servers, move their files aside, and start them empty. If this directory is a copy, correct the peers"
 	case !peer.IsEmpty:
 		return peer.String() + ", which may only be electing a leader: if a majority of that cluster has its disks, start those servers, " +
-			"and move this server's files aside. If not: " + adviseOnRival(peer, own)
+			"and move this server's files aside. If not: " + adviseOnRival(peer)
 	case peer.HasLostLog:
 		return peer.String() + ": restart it"
 	case peer.IsInitializing:
@@ -164,25 +151,11 @@ func obstacleOf(peer status, own status) string {
 	}
 }
 
-// adviseOnRival says which of two directories to keep. Two waiting servers name the same one, also in a tie, so
-// following the advice of both never discards both.
-func adviseOnRival(peer, own status) string {
+// adviseOnRival says how to choose between this server's directory and that of a running peer.
+func adviseOnRival(peer status) string {
+	advice := "Stop both, and " + compareFirst
 	if peer.Last == nil {
-		return "Stop it, and " + compareByHand + ". Otherwise move its files aside, and start it empty"
+		return advice
 	}
-	if !peer.sharesHistory(own) {
-		return keepBoth + "To give up that server's data, move its files aside, and start it empty"
-	}
-	order := peer.Last.Compare(*own.Last)
-	isKept := order > 0 || order == 0 && peer.IsHeld && peer.Address < own.Address
-	switch {
-	case isKept && peer.IsHeld:
-		return fmt.Sprintf("It has last %v, so it has this directory's writes: "+
-			"move this server's files aside, and start this server empty", peer.Last)
-	case isKept:
-		return fmt.Sprintf("It has last %v, so it may have later writes and must not be discarded: stop all servers, "+
-			"recover from the directory with the latest entry instead, and move this server's files aside", peer.Last)
-	default:
-		return fmt.Sprintf("It has last %v, so it has no later writes: move its files aside, and start it empty", peer.Last)
-	}
+	return fmt.Sprintf("It has last %v, and may have later writes. %s", peer.Last, advice)
 }

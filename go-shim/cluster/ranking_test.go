@@ -109,7 +109,7 @@ func TestRescueReportsEntriesThatAreNotApplied(t *testing.T) {
 	})
 }
 
-func TestWaitingServerKeepsThePeerWithLaterWrites(t *testing.T) {
+func TestWaitingServerShowsThatAPeerHasLaterWrites(t *testing.T) {
 	run(t, "abc", func(s *site) {
 		s.loseMajority()
 		later, _ := s.check("b")
@@ -118,13 +118,13 @@ func TestWaitingServerKeepsThePeerWithLaterWrites(t *testing.T) {
 		s.start("abc")
 		time.Sleep(10 * time.Second)
 		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "recovered at "+stale)
-		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "It has last "+later+", so it may have later writes")
+		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "It has last "+later+", and may have later writes")
 		s.crash("abc")
 		s.must(cluster.Recover(s.dir("b"), address("b")))
 		s.start("abc")
 		time.Sleep(10 * time.Second)
-		s.is(s.servers["b"].Health(), raft.ErrNoLeader, "move its files aside")
-		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "move this server's files aside")
+		s.is(s.servers["b"].Health(), raft.ErrNoLeader, "It has last "+stale)
+		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "It has last "+later)
 		s.crash("c")
 		s.wipe("c")
 		s.start("c")
@@ -132,20 +132,21 @@ func TestWaitingServerKeepsThePeerWithLaterWrites(t *testing.T) {
 	})
 }
 
-func TestTwoEqualRecoveredDirectoriesAgreeOnWhichToKeep(t *testing.T) {
+func TestTwoEqualRecoveredDirectoriesShowTheSameEntry(t *testing.T) {
 	run(t, "ab", func(s *site) {
 		s.create("ab")
 		s.crash("ab")
-		if a, _ := s.check("a"); !strings.Contains(fmt.Sprint(s.check("b")), a) {
-			s.Fatalf("only a ends at %s", a)
+		last, _ := s.check("a")
+		if !strings.Contains(fmt.Sprint(s.check("b")), last) {
+			s.Fatalf("only a ends at %s", last)
 		}
 		for _, host := range hosts("ab") {
 			s.must(cluster.Recover(s.dir(host), address(host)))
 		}
 		s.start("ab")
 		time.Sleep(10 * time.Second)
-		s.is(s.servers["a"].Health(), raft.ErrNoLeader, "move its files aside")
-		s.is(s.servers["b"].Health(), raft.ErrNoLeader, "move this server's files aside")
+		s.is(s.servers["a"].Health(), raft.ErrNoLeader, "It has last "+last)
+		s.is(s.servers["b"].Health(), raft.ErrNoLeader, "It has last "+last)
 	})
 }
 
@@ -171,7 +172,7 @@ func TestWaitingServerComparesNoEntryOfAnotherCluster(t *testing.T) {
 		s.peers = "abc"
 		s.start("abc")
 		time.Sleep(10 * time.Second)
-		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "Each may have writes that the other lacks")
+		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "each may have writes that the other lacks")
 	})
 }
 
@@ -189,9 +190,11 @@ func TestWaitingCopyDoesNotRankItsOriginal(t *testing.T) {
 		s.crash("d")
 		s.must(cluster.Recover(s.dir("d"), address("d")))
 		s.peers = "cd"
-		s.start("cd")
-		time.Sleep(10 * time.Second)
-		s.is(s.servers["d"].Health(), raft.ErrNoLeader, "Each may have writes that the other lacks")
+		for _, host := range hosts("dc") { // first the original is stopped, and then it runs
+			s.start(host)
+			time.Sleep(10 * time.Second)
+			s.is(s.servers["d"].Health(), raft.ErrNoLeader, "each may have writes that the other lacks")
+		}
 	})
 }
 

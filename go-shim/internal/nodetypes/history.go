@@ -24,7 +24,7 @@ type History struct {
 	// Recovered was Last at the latest restore or recovery. It is zero if the log shows none.
 	Recovered Position
 	// Servers has the members at Last, if they are known. No cluster ID from before a recovery is stored, and a snapshot
-	// hides the recovery. So two positions belong to one cluster only if they are of different servers, and each lists the other.
+	// hides the recovery. So an operator tells by them whether two positions belong to one cluster.
 	Servers []uint64
 }
 
@@ -35,8 +35,8 @@ func (h History) EndsAtRecovery() bool { return h.Recovered.Index > 0 && h.Last 
 func (h History) RecoveryNote() string {
 	switch {
 	case h.EndsAtRecovery() && len(h.Servers) > 1:
-		return fmt.Sprintf("It was recovered at %v and has no later write. Compare it only with another server that it lists, "+
-			"and that lists this server too.", h.Recovered)
+		return fmt.Sprintf("It was recovered at %v and has no later write. docs/recover.md says with which "+
+			"directories it can be compared.", h.Recovered)
 	case h.EndsAtRecovery():
 		return fmt.Sprintf("It was restored or recovered at %v and has no later write. That entry belongs to the cluster "+
 			"that it came from, which this server cannot name.", h.Recovered)
