@@ -110,3 +110,18 @@ func TestPatienceAllowsForLongAndSilentTests(t *testing.T) {
 		}
 	}
 }
+
+func TestWatchdogDoesNotCountTheTimeInWhichLabrunIsSuspended(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour+30*time.Second)
+		defer cancel()
+		suspension := time.Hour
+		lateOnce := func(step time.Duration) <-chan time.Time {
+			step, suspension = step+suspension, 0
+			return time.After(step)
+		}
+		if (watchdog{ended: ctx.Done()}).expires(time.Minute, lateOnce) {
+			t.Error("the watchdog has expired")
+		}
+	})
+}

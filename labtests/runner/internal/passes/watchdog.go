@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"math"
 	"time"
 )
 
 const (
 	harnessLimit = 120 * time.Second // after which the labs fail a test, but only if it gets to their check
 	hangMargin   = 30 * time.Second  // for a test to fail by itself, with the lab's own message
+	watchdogStep = time.Second
 )
 
 // ErrHung is the cause with which a PlainView stops go test.
@@ -43,31 +45,51 @@ func hasLabLine(output []byte) bool {
 	return false
 }
 
-// A watchdog calls a function when go test has made no progress for some time. The zero value never does.
+// A watchdog measures for how long go test has made no progress. The zero value does nothing.
 type watchdog struct {
 	patience time.Duration
-	timer    *time.Timer
+	renewals chan time.Duration // of the remaining time
+	ended    <-chan struct{}
 }
 
 // Watch returns a context that ends with ErrHung if no test begins or ends for the given time. The first
 // test has twice as long, because go compiles it first. Call stop when go test has ended.
 func (v *PlainView) Watch(ctx context.Context, patience time.Duration) (watched context.Context, stop func()) {
 	watched, cancel := context.WithCancelCause(ctx)
-	v.watchdog = watchdog{patience, time.AfterFunc(2*patience, func() { cancel(ErrHung) })}
-	return watched, func() {
-		v.watchdog.pause()
-		cancel(nil)
-	}
+	w := watchdog{patience, make(chan time.Duration), watched.Done()}
+	v.watchdog = w
+	go func() {
+		if w.expires(2*patience, time.After) {
+			cancel(ErrHung)
+		}
+	}()
+	return watched, func() { cancel(nil) }
 }
 
-func (w watchdog) pause() {
-	if w.timer != nil {
-		w.timer.Stop()
+// expires waits until the remaining time is used up, or the watch ends. It counts short steps, so a suspension of labrun
+// costs only one of them. Otherwise it would end go test before it has read the output of that time.
+func (w watchdog) expires(left time.Duration, after func(time.Duration) <-chan time.Time) bool {
+	for left > 0 {
+		select {
+		case <-after(watchdogStep):
+			left -= watchdogStep
+		case left = <-w.renewals:
+		case <-w.ended:
+			return false
+		}
 	}
+	return true
 }
 
-func (w watchdog) restart() {
-	if w.timer != nil {
-		w.timer.Reset(w.patience)
+func (w watchdog) pause() { w.renew(math.MaxInt64) }
+
+func (w watchdog) restart() { w.renew(w.patience) }
+
+func (w watchdog) renew(left time.Duration) {
+	if w.renewals != nil {
+		select {
+		case w.renewals <- left:
+		case <-w.ended:
+		}
 	}
 }

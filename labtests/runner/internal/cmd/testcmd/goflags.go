@@ -16,7 +16,7 @@ type userFlags []string
 // reservedFlags are left out of userFlags.
 var reservedFlags = []string{
 	"mod", "modfile", "overlay", // labrun has its own workspace, and writes nothing to the checkout
-	"run", "skip", "list", "c", "n", // the tests that labrun has selected must run
+	"run", "skip", "list", "c", "n", "exec", // the tests that labrun has selected must run
 	"json", "trimpath", // labrun reads the output, and the paths in its stacks
 }
 

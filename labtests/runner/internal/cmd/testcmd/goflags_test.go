@@ -6,7 +6,7 @@ import (
 )
 
 func TestUserFlagsLackThoseThatLabrunNeeds(t *testing.T) {
-	flags := parseUserFlags(`-mod=vendor -vet=off --json -test.run=X '-gcflags=-N -l' -test.timeout=1m -timeout=2m` + "\n")
+	flags := parseUserFlags(`-mod=vendor -vet=off -exec=true --json -test.run=X '-gcflags=-N -l' -test.timeout=1m -timeout=2m` + "\n")
 	const want = "GOFLAGS=-vet=off '-gcflags=-N -l' -test.timeout=1m -timeout=2m -buildvcs=false"
 	if got, err := flags.setting(); got != want || err != nil {
 		t.Errorf("got %q and %v, want %q", got, err, want)
