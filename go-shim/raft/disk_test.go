@@ -197,7 +197,11 @@ func TestLogThatReturnsIsUsedAgainUnlessItIsACopy(t *testing.T) {
 				c.Fatal(change)
 			}
 			time.Sleep(5 * time.Second)
+			before := node.State().LastIndex
 			_, err := node.Propose(context.Background(), nil)
+			if err != nil && node.State().LastIndex != before {
+				c.Errorf("the log has taken the command that failed with %v", err)
+			}
 			return errors.Join(err, node.Health())
 		}
 		if err := proposeAfter(os.Rename(dir, dir+".moved")); !errors.Is(err, raft.ErrStorage) {
@@ -247,13 +251,14 @@ func TestSaveWithoutAFunctionFailsTheSnapshot(t *testing.T) {
 func TestLeaderWithoutItsLogStepsDownAndAcknowledgesNothing(t *testing.T) {
 	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
 		dir, old := onDisks(c), c.Leader().State().ID
+		before := c.Nodes[old].State().LastIndex
 		if err := os.RemoveAll(dir(old)); err != nil {
 			c.Fatal(err)
 		}
 		leader := c.Leader(old)
 		result, err := leader.Propose(context.Background(), nil)
 		time.Sleep(10 * time.Second)
-		if state := c.Nodes[old].State(); err != nil || state.LastIndex >= result.Index || state.Leader != leader.State().ID {
+		if state := c.Nodes[old].State(); err != nil || state.LastIndex != before || state.Leader != leader.State().ID {
 			c.Errorf("Propose returns %v at index %d, and the old leader has %+v", err, result.Index, state)
 		}
 		if _, err := c.Nodes[old].Backup(context.Background(), io.Discard); !errors.Is(err, raft.ErrStorage) {
