@@ -197,8 +197,10 @@ func TestLogThatReturnsIsUsedAgainUnlessItIsACopy(t *testing.T) {
 				c.Fatal(change)
 			}
 			time.Sleep(5 * time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+			defer cancel()
 			before := node.State().LastIndex
-			_, err := node.Propose(context.Background(), nil)
+			_, err := node.Propose(ctx, nil)
 			if err != nil && node.State().LastIndex != before {
 				c.Errorf("the log has taken the command that failed with %v", err)
 			}
