@@ -1,17 +1,9 @@
 package nodetypes
 
-import (
-	"cmp"
-	"fmt"
-)
+import "fmt"
 
 // Position is the place of an entry in a cluster's log.
 type Position struct{ Index, Term uint64 }
-
-// Compare orders positions as Raft orders logs: by term, and then by index (Raft paper, §5.4.1).
-func (p Position) Compare(other Position) int {
-	return cmp.Or(cmp.Compare(p.Term, other.Term), cmp.Compare(p.Index, other.Index))
-}
 
 // String has the form that the manual tells an operator to compare.
 func (p Position) String() string { return fmt.Sprintf("entry %d of term %d", p.Index, p.Term) }

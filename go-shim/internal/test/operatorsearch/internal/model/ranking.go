@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"regexp"
@@ -15,6 +16,11 @@ import (
 type ranking struct {
 	last           nodetypes.Position
 	endsAtRecovery bool // so it is compared with the cluster that it came from
+}
+
+// isEarlier orders positions as the manual does: by term, and then by index.
+func isEarlier(a, b nodetypes.Position) bool {
+	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index)) < 0
 }
 
 // lastWriter returns the cluster that has added the directory's last write, or nil if that is not known.
@@ -47,7 +53,7 @@ func (w *world) checkRanking(c *cluster) {
 	}
 	for _, chosen := range survivors {
 		for _, other := range survivors {
-			if chosen == other || ranks[chosen].last.Compare(ranks[other].last) < 0 {
+			if chosen == other || isEarlier(ranks[chosen].last, ranks[other].last) {
 				continue
 			}
 			w.Count(fmt.Sprint("check 3: a choice between directories; recovered: ", ranks[chosen].endsAtRecovery || ranks[other].endsAtRecovery))
