@@ -136,12 +136,12 @@ func obstacleOf(peer status) string {
 	case peer.IsHeld:
 		return peer.String() + ": keep only one such directory. " + adviseOnRival(peer)
 	case peer.Leader != "":
-		return peer.String() + ", which has a leader and may have later writes. Unless this directory came from that cluster, " +
+		return peer.String() + ", which has a leader and may have later writes. Unless this directory's last write was in that cluster, " +
 			"each may have writes that the other lacks. To keep that cluster, move this server's files aside. " +
 			"To give it up, stop its servers, move their files aside, and start them empty. If this directory is a copy, correct the peers"
 	case !peer.IsEmpty:
 		return peer.String() + ", which may only be electing a leader: if a majority of that cluster has its disks, start those servers, " +
-			"and move this server's files aside. If not: " + adviseOnRival(peer)
+			"and read this message again. If not: " + adviseOnRival(peer)
 	case peer.HasLostLog:
 		return peer.String() + ": restart it"
 	case peer.IsInitializing:

@@ -176,6 +176,31 @@ func TestWaitingServerComparesNoEntryOfAnotherCluster(t *testing.T) {
 	})
 }
 
+func TestWaitingServerGivesUpNoWriteForAClusterWithoutALeader(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		s.crash("abc")
+		s.must(cluster.Recover(s.dir("c"), address("c")))
+		s.peers = "c"
+		s.start("c")
+		s.settle("c")
+		s.write("c") // the old cluster lacks this write, and still has a majority of its disks
+		s.crash("c")
+		s.must(cluster.Recover(s.dir("c"), address("c")))
+		s.peers = "abc"
+		s.start("ac")
+		time.Sleep(10 * time.Second)
+		health := s.servers["c"].Health()
+		s.is(health, raft.ErrNoLeader, "start those servers")
+		if strings.Contains(health.Error(), "move this server's files aside") {
+			s.Errorf("the advice discards the only copy of a write: %v", health)
+		}
+		s.start("b")
+		time.Sleep(10 * time.Second)
+		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "Unless this directory's last write was in that cluster, each may have writes")
+	})
+}
+
 func TestWaitingCopyDoesNotRankItsOriginal(t *testing.T) {
 	run(t, "abcd", func(s *site) {
 		s.peers = "abc"
