@@ -36,8 +36,8 @@ type Storage interface {
 	//
 	// An error stops the node. The node does not retry, because after a failed write it is unknown
 	// what is durable. The exception is the error of a wrapped storage.Group that has written nothing,
-	// because its files are missing. A wrapper that has saved the change to another Group
-	// meanwhile must skip that one, or pass the same bytes again.
+	// because its files are missing, if it is returned as it is or with %w. A wrapper that has saved
+	// the change to another Group meanwhile must skip that one, or pass the same bytes again.
 	Save(change *Change) error
 }
 
