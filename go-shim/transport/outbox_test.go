@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"net"
 	"runtime"
+	"syscall"
 	"testing"
+	"time"
 )
 
 // runningOutbox returns an outbox on a real socket with a small buffer, and the other end of that.
@@ -56,6 +58,31 @@ func TestFramesKeepTheirOrderWhenTheSocketFillsUp(t *testing.T) {
 	}
 	if writtenNow == 0 || writtenNow == sent {
 		t.Errorf("the sender has written %d of %d frames itself", writtenNow, sent)
+	}
+}
+
+// A dialer leaves its socket in blocking mode if it sets an option through TCPConn.File and File.Fd.
+func TestSenderDoesNotWaitForASocketInBlockingMode(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux is known to honor MSG_DONTWAIT in a send")
+	}
+	o, receiver, _ := runningOutbox(t)
+	var err error
+	_ = o.socket.raw.Control(func(fd uintptr) { err = syscall.SetNonblock(int(fd), false) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer receiver.Close() // the sender's Close waits for its blocked write
+	isFull := make(chan struct{})
+	go func() {
+		defer close(isFull)
+		for o.writeNow(frame{body: make([]byte, writeBytes)}) {
+		}
+	}()
+	select {
+	case <-isFull:
+	case <-time.After(10 * time.Second):
+		t.Fatal("the sender waits for a receiver that does not read")
 	}
 }
 

@@ -56,7 +56,8 @@ func (s *socket) Write(b []byte) (int, error) {
 	defer s.mu.Unlock()
 	written := 0
 	if len(s.rest) == 0 {
-		_ = s.raw.Control(func(fd uintptr) { written, _ = syscall.Write(int(fd), b) })
+		// The flag is for a socket that the program's dialer or listener has left in blocking mode, as File.Fd does.
+		_ = s.raw.Control(func(fd uintptr) { written, _ = syscall.SendmsgN(int(fd), b, nil, nil, syscall.MSG_DONTWAIT) })
 	}
 	s.rest = append(s.rest, b[max(written, 0):]...)
 	return len(b), nil
