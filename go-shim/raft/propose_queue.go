@@ -22,8 +22,9 @@ type proposalQueue struct {
 	calls    []*pending.Call
 	bytes    int    // of all commands
 	buffer   []byte // holds the commands that were copied
-	added    int    // the calls since the latest round began, including the appended ones
 	hasLong  bool   // a command may still be in its caller's memory
+
+	hasNewCalls bool // since the latest round began, including the appended ones
 }
 
 // add copies a short command, and borrows a long one.
@@ -53,7 +54,7 @@ func (q *proposalQueue) push(command []byte, call *pending.Call) {
 	q.commands = append(q.commands, command)
 	q.calls = append(q.calls, call)
 	q.bytes += len(command)
-	q.added++
+	q.hasNewCalls = true
 	q.hasLong = q.hasLong || len(command) >= longCommand
 }
 
@@ -62,7 +63,7 @@ func (q *proposalQueue) backlogBytes() uint64 { return backlogBytes(len(q.calls)
 func (q *proposalQueue) reset() {
 	clear(q.commands)
 	clear(q.calls)
-	*q = proposalQueue{commands: q.commands[:0], calls: q.calls[:0], buffer: q.buffer[:0], added: q.added}
+	*q = proposalQueue{commands: q.commands[:0], calls: q.calls[:0], buffer: q.buffer[:0], hasNewCalls: q.hasNewCalls}
 	if cap(q.buffer) > queueBytesKept {
 		q.buffer = nil
 	}

@@ -99,7 +99,7 @@ func (r *replica) addRead() *readGroup {
 	}
 	group := rs.next
 	group.waiting++
-	if rs.isDue() && (group.waiting == 1 || r.round.crowd.isWaiting) {
+	if rs.isDue() && group.waiting == 1 {
 		if rs.needNoRound {
 			r.requestNextRead()
 		}
@@ -179,7 +179,7 @@ func (r *replica) takeReadIndexes() {
 		case group == nil || result.Read < rs.firstID || result.Read > rs.id:
 		case result.HasIndex != 0:
 			if !rs.needNoRound && !group.isCheck {
-				r.round.noteEnd(r.timer.elapsed, &r.proposals, rs)
+				r.round.noteEnd(r.timer.elapsed)
 			}
 			group.index, rs.pause = result.Index, 0
 			if group.waiting > 0 && group.index <= r.applier.applied {

@@ -12,21 +12,21 @@ import (
 //
 // The callers that a round has served often return with their next calls. If the next round left without them, the
 // callers would split into groups that take turns, and each group would pay for its own rounds. So a round is held until
-// they are back: while the FSM applies several commands, until those calls have resumed, and then for as long as the crowd
-// expects further ones.
+// the FSM has applied their commands and their calls have returned. It never waits for a call that has yet to begin,
+// because one caller that pauses would then set the pace for all.
 //
 // A held read is still linearizable, because its index and its messages follow the hold.
 
-// holdMax bounds a hold, which matters when the FSM is slow or callers do not return.
+// holdMax bounds a hold, which matters when the FSM is slow.
 const holdMax = 5 * time.Millisecond
 
-// crowdBytesMax is the size from which a round gains too little from further commands to wait for them.
-const crowdBytesMax = 256 << 10
-
-// round is the state of the next round.
+// round is the state of the next round, and the timing of the latest one.
 type round struct {
 	limit alarm // when the hold ends at the latest; 0 if there is none
-	crowd crowd
+
+	beganAt  time.Duration // the latest round that had calls
+	hasEnded bool          // no such round has begun since it ended
+	took     time.Duration // the latest one that has ended
 
 	// These two are also used without the lock.
 	isHeld          atomic.Bool
@@ -59,28 +59,26 @@ func (r *replica) holdsRound() bool {
 }
 
 func (r *replica) expectsCallers() bool {
-	p, crowd, isLeader := &r.proposals, &r.round.crowd, r.state.Role == core.Leader
 	switch {
-	case r.applier.hasGroup && r.applier.lastTook > crowd.took:
+	case r.applier.hasGroup && r.applier.lastTook > r.round.took:
 		return false // the FSM limits the rate, and would be idle during a round that has waited for it
-	case isLeader && r.applier.hasGroup, p.calls.Resuming() > 0:
+	case r.applier.hasGroup && r.state.Role == core.Leader:
 		return true
-	case r.round.resumingReaders.Load() > 0 && !r.reads.needNoRound:
+	case r.proposals.calls.Resuming() > 0:
 		return true
-	case isLeader && r.isService && crowd.isIncomplete(waitingCalls(p, &r.reads)):
-		r.now()
-		return p.queue.backlogBytes()+p.backlog.unsaved() < crowdBytesMax && crowd.waits(r.timer.elapsed)
+	default:
+		return r.round.resumingReaders.Load() > 0 && !r.reads.needNoRound
 	}
-	return false
 }
 
-// waitingCalls returns the number of writes and reads that wait for the next round.
-func waitingCalls(p *proposals, rs *reads) int { return p.queue.added + rs.next.calls() }
+// noteBegin follows the start of a round that has calls.
+func (next *round) noteBegin(now time.Duration) { next.beganAt, next.hasEnded = now, false }
 
-// noteEnd precedes the release of callers.
-func (next *round) noteEnd(now time.Duration, p *proposals, rs *reads) {
-	inProgress := p.calls.Len() + len(p.queue.calls) + rs.inFlight.calls() + rs.next.calls()
-	next.crowd.noteEnd(now, inProgress, waitingCalls(p, rs))
+// noteEnd precedes the release of a round's writes, or of its reads. Only the earlier one counts.
+func (next *round) noteEnd(now time.Duration) {
+	if !next.hasEnded {
+		next.took, next.hasEnded = now-next.beganAt, true
+	}
 }
 
 // resume follows each call that has its result. The last one of its kind may end the hold.

@@ -234,27 +234,6 @@ func TestReadsWaitForTheNextRoundUnlessTheSaveIsSlow(t *testing.T) {
 	})
 }
 
-func TestRoundWaitsForAsManyReadersAsTheLastOneHad(t *testing.T) {
-	onConfirmer(t, func(c *confirmer, _ *host, _ chan struct{}) {
-		c.input(func() {}) // a service would ask the core for its members at this change of role
-		c.input(func() { c.node.replica.isService, c.node.replica.round.crowd.rounds = true, crowdRounds })
-		for range crowdMin {
-			c.read()
-		}
-		time.Sleep(time.Millisecond)
-		c.confirm(0)
-		c.expect("while the first reader is away", 1, 1)
-		c.read()
-		c.expect("when it is back", 2, 2)
-		time.Sleep(time.Millisecond)
-		c.confirm(1)
-		c.read()
-		c.expect("when one reader is back", 2, 2)
-		time.Sleep(holdMax)
-		c.expect("after the longest hold", 3, 3)
-	})
-}
-
 func TestHoldDelaysAHeartbeatByAtMostTheTimersGrid(t *testing.T) {
 	onConfirmer(t, func(c *confirmer, _ *host, applied chan struct{}) {
 		defer close(applied)
