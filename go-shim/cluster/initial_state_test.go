@@ -38,7 +38,7 @@ func TestEveryServerStartsFromTheStateAtInit(t *testing.T) {
 				s.written = append(s.written, c.loaded...)
 				s.startWith("a", c.isDurable, c.loaded...)
 				s.startWith("b", c.isDurable)
-				s.startWith("c", c.isDurable, "other data")
+				s.startWith("c", c.isDurable, "other")
 				s.must(s.servers["a"].Init(s.ctx()))
 				s.write("b")
 				s.settle("abc")
@@ -50,6 +50,60 @@ func TestEveryServerStartsFromTheStateAtInit(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestInitDoesNotReplaceALargerDatabase(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.written = []string{"only copy"}
+		s.startWith("a", true)
+		s.startWith("b", true, s.written...)
+		s.startWith("c", true)
+		s.is(s.servers["a"].Init(s.ctx()), raft.ErrConfig, "the FSM at "+address("b")+" has more data")
+		s.is(s.servers["c"].ForceInit(s.ctx()), raft.ErrConfig, "run the init on that server")
+		s.must(s.servers["b"].Init(s.ctx()))
+		s.settle("abc")
+	})
+}
+
+// endlessList has a state that is too large to be read at a start.
+type endlessList struct{ durableList }
+
+func (*endlessList) Save() (func(io.Writer) error, error) {
+	return func(w io.Writer) (err error) {
+		for page := make([]byte, 5000); err == nil; {
+			_, err = w.Write(page)
+		}
+		return err
+	}, nil
+}
+
+func TestEmptyServerReadsOnlyTheBeginningOfALargeDatabase(t *testing.T) {
+	run(t, "ab", func(s *site) {
+		s.startWith("a", true, "small")
+		s.fsm = &endlessList{}
+		s.start("b")
+		s.is(s.servers["a"].Init(s.ctx()), raft.ErrConfig, "has more data")
+	})
+}
+
+// silentList writes nothing for an empty state, which its Restore does not accept.
+type silentList struct{ list }
+
+func (*silentList) Save() (func(io.Writer) error, error) {
+	return func(io.Writer) error { return nil }, nil
+}
+
+func TestFailedRestoreOfAnEmptyInitialStateNamesTheCause(t *testing.T) {
+	run(t, "ab", func(s *site) {
+		s.fsm = &silentList{}
+		s.start("a")
+		s.fsm = nil
+		s.start("b")
+		s.must(s.servers["a"].Init(s.ctx()))
+		<-s.servers["b"].Done()
+		s.is(s.servers["b"].Err(), raft.ErrRestore, "Save wrote nothing")
+		s.crash("b")
+	})
 }
 
 func TestOnlyServerKeepsTheStateAtInitInARestart(t *testing.T) {

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"sync"
 )
@@ -41,13 +42,14 @@ func (n *Node) restoreFSM(snapshot Snapshot, size uint64) error {
 	defer state.close()
 	snapshot.State = state
 	n.mayHaveState = size > 0
-	if err := n.fsm.Restore(snapshot); err != nil {
-		return err
-	}
-	if size > 0 && !state.wasRead() && !n.isStopped() {
+	err := n.fsm.Restore(snapshot)
+	switch {
+	case err != nil && size == 0:
+		return fmt.Errorf("%w: Save wrote nothing for the initial state, so Restore must accept an empty snapshot", err)
+	case err == nil && size > 0 && !state.wasRead() && !n.isStopped():
 		return errNothingRead
 	}
-	return nil
+	return err
 }
 
 // stateReader is Snapshot.State. It fails after close, because it may read memory that the core owns.

@@ -1,0 +1,46 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+
+	"pontoon.dev/go-shim/raft"
+)
+
+// The state at Init replaces that of every server that joins, and a DurableFSM may be the only copy of a service's
+// existing data. An FSM cannot say that it is empty, and equal states need not be saved as equal bytes. So Init compares sizes.
+
+// measuredBytesMax bounds the work at a start. States of this size or more count as equal.
+const measuredBytesMax = 64 << 20
+
+// measureExistingData returns the size of a DurableFSM's snapshot, or 0 for any other FSM. No node may use the FSM yet.
+func measureExistingData(fsm raft.FSM) int {
+	durable, ok := fsm.(raft.DurableFSM)
+	if !ok {
+		return 0
+	}
+	var counter byteCounter
+	if write, err := durable.Save(); err == nil && write != nil {
+		_ = write(&counter) // the bytes before a failure are data too
+	}
+	return min(counter.bytes, measuredBytesMax)
+}
+
+var errMeasured = errors.New("cluster: the rest of this snapshot is not needed")
+
+// byteCounter is an io.Writer that fails after measuredBytesMax.
+type byteCounter struct{ bytes int }
+
+func (c *byteCounter) Write(b []byte) (int, error) {
+	if c.bytes >= measuredBytesMax {
+		return 0, errMeasured
+	}
+	c.bytes += len(b)
+	return len(b), nil
+}
+
+// errMoreData is why Init rejects a peer that has a larger state.
+func errMoreData(peer status) error {
+	return fmt.Errorf("%w: the FSM at %s has more data than this server's, and would lose it: choose the server whose "+
+		"data the cluster must have, restart the others with their FSMs' files moved aside, and run the init on that server", raft.ErrConfig, peer.at)
+}
