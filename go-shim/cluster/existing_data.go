@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -13,12 +14,33 @@ import (
 // measuredBytesMax bounds the work at a start. States of this size or more count as equal.
 const measuredBytesMax = 64 << 20
 
-// measureExistingData returns the size of a DurableFSM's snapshot, or 0 for any other FSM. No node may use the FSM yet.
-func measureExistingData(fsm raft.FSM) int {
-	durable, ok := fsm.(raft.DurableFSM)
-	if !ok {
-		return 0
+// beginMeasuring lets the node measure a DurableFSM. Open must not wait for that, because Save may wait for Open.
+func (s *Server) beginMeasuring(fsm raft.FSM) {
+	if durable, ok := fsm.(raft.DurableFSM); ok {
+		s.measured = raft.Internals(s.Node).InspectInitialState(func() { s.existingBytes.Store(int64(measure(durable))) })
 	}
+}
+
+// isMeasuring reports whether existingBytes is still unknown.
+func (s *Server) isMeasuring() bool {
+	select {
+	case <-s.measured:
+		return false
+	default:
+		return s.measured != nil
+	}
+}
+
+// awaitMeasurement waits until existingBytes is known.
+func (s *Server) awaitMeasurement(ctx context.Context) (err error) {
+	for err == nil && s.isMeasuring() {
+		err = s.pause(ctx, s.timeouts.round, s.measured)
+	}
+	return err
+}
+
+// measure returns the size of a snapshot.
+func measure(durable raft.DurableFSM) int {
 	var counter byteCounter
 	if write, err := durable.Save(); err == nil && write != nil {
 		_ = write(&counter) // the bytes before a failure are data too

@@ -5,6 +5,7 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/raft"
@@ -62,6 +63,33 @@ func TestInitDoesNotReplaceALargerDatabase(t *testing.T) {
 		s.is(s.servers["c"].ForceInit(s.ctx()), raft.ErrConfig, "run the init on that server")
 		s.must(s.servers["b"].Init(s.ctx()))
 		s.settle("abc")
+	})
+}
+
+// nodeUser waits in Save until the program has given it the node, as the comment of raft.FSM advises.
+type nodeUser struct {
+	durableList
+	hasNode chan struct{}
+}
+
+func (u *nodeUser) Save() (func(io.Writer) error, error) {
+	<-u.hasNode
+	return u.durableList.Save()
+}
+
+func TestSaveMayWaitUntilOpenHasReturned(t *testing.T) {
+	run(t, "ab", func(s *site) {
+		s.startWith("a", true)
+		fsm := &nodeUser{durableList{list: list{commands: []string{"only copy"}}}, make(chan struct{})}
+		s.fsm = fsm
+		handover := time.AfterFunc(10*time.Second, func() { close(fsm.hasNode) })
+		s.start("b")
+		if !handover.Stop() {
+			s.Fatal("Open has waited for Save")
+		}
+		handover.Reset(10 * time.Second)
+		s.is(s.servers["a"].Init(s.ctx()), raft.ErrConfig, "has more data")
+		s.must(s.servers["b"].Init(s.ctx()))
 	})
 }
 
