@@ -66,6 +66,20 @@ func TestInitDoesNotReplaceALargerDatabase(t *testing.T) {
 	})
 }
 
+func TestConcurrentInitSucceedsOnTheServerWithMoreData(t *testing.T) {
+	run(t, "ab", func(s *site) {
+		s.written = []string{"only copy"}
+		s.startWith("a", true)
+		s.startWith("b", true, s.written...)
+		rejected, ctx := make(chan error), s.ctx()
+		go func() { rejected <- s.servers["a"].Init(ctx) }()
+		err := s.servers["b"].Init(ctx)
+		s.is(<-rejected, raft.ErrConfig, "has more data")
+		s.must(err)
+		s.settle("ab")
+	})
+}
+
 // nodeUser waits in Save until the program has given it the node, as the comment of raft.FSM advises.
 type nodeUser struct {
 	durableList
