@@ -73,7 +73,7 @@ LIST = for target in $(1); do awk -F':.*\#\# ' -v t=$$target 'NF > 1 && $$1 == t
 help: ## list the common targets
 	@$(call LIST,test-2A test-2B test-2C test-2D test-all build install serve compare bench check clean)
 	@printf '\nLAB=/path/to/checkout runs the lab tests of your checkout, RACE=1 with the race detector, VIRTUAL=1 in virtual time.\n'
-	@printf 'make help-all lists the other targets and their variables.\n\n'
+	@printf 'make help-all lists more targets and their variables.\n\n'
 	@echo "Pontoon's own tests:"
 	@$(call LIST,test-quick test)
 	@printf '  %-13s %s\n' .ci/run 'a script, before a merge: also linters, the library with -race, compatibility, and every year'
