@@ -52,6 +52,7 @@ func TestCallerThatPausesDelaysNoOther(t *testing.T) {
 				run(t, 3, func(c *cluster) {
 					c.Network.SetLinks(rafttest.Link{Delay: roundTrip / 2})
 					c.propose("first")
+					time.Sleep(time.Second) // a new leader sends one request at a time until a follower has replied
 					leader := c.Leader()
 					longest := longestCall(func() {
 						if err := call(c, leader); err != nil {
