@@ -1,13 +1,14 @@
 package storage_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pontoon.dev/go-shim/raft"
@@ -68,11 +69,13 @@ func mustPropose(t *testing.T, node *raft.Node, command string) {
 	}
 }
 
-func wantStored(t *testing.T, log raft.Storage, command string) {
+// wantRestored checks what a restarted node applies. The stored entries do not show that, because the first command
+// of any Save may be inside an entry that holds the storage's identity.
+func wantRestored(t *testing.T, log raft.Storage, commands string) {
 	t.Helper()
-	stored, err := log.Load()
-	if err != nil || !slices.ContainsFunc(stored.Entries, func(e raft.LogEntry) bool { return bytes.Equal(e.Data, []byte(command)) }) {
-		t.Errorf("the log lacks %q: %+v (%v)", command, stored.Entries, err)
+	result, err := proposeAsLeader(mustStart(t, log), ".")
+	if said, _ := result.(string); err != nil || !strings.HasSuffix(said, commands+".") {
+		t.Errorf("a restarted node has applied %q (%v), which lacks %q", said, err, commands)
 	}
 }
 
@@ -83,35 +86,38 @@ func TestWrappedGroupWaitsForItsFiles(t *testing.T) {
 		"with new change": {target: rebuilt},
 	} {
 		t.Run(name, func(t *testing.T) {
-			path := filepath.Join(t.TempDir(), "log")
-			disk, err := storage.Open(path)
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { disk.Close() })
-			log.group = disk.Group(1)
-			node := mustStart(t, log)
-			mustPropose(t, node, "before")
-			if err := os.Rename(path, path+".moved"); err != nil {
-				t.Fatal(err)
-			}
-			ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
-			defer cancel()
-			if _, err := node.Propose(ctx, []byte("during")); err == nil || node.Err() != nil {
-				t.Fatalf("without the files, Propose returns %v, and Err %v", err, node.Err())
-			}
-			if err := os.Rename(path+".moved", path); err != nil {
-				t.Fatal(err)
-			}
-			for node.Health() != nil && node.Err() == nil {
-				time.Sleep(time.Millisecond)
-			}
-			mustPropose(t, node, "after")
-			node.Close()
-			wantStored(t, log, "during")
-			wantStored(t, log, "after")
+			synctest.Test(t, func(t *testing.T) { checkWaitsForFiles(t, log) })
 		})
 	}
+}
+
+func checkWaitsForFiles(t *testing.T, log wrapper) {
+	path := filepath.Join(t.TempDir(), "log")
+	disk, err := storage.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { disk.Close() })
+	log.group = disk.Group(1)
+	node := mustStart(t, log)
+	mustPropose(t, node, "before")
+	if err := os.Rename(path, path+".moved"); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
+	defer cancel()
+	if _, err := node.Propose(ctx, []byte("during")); err == nil || node.Err() != nil {
+		t.Fatalf("without the files, Propose returns %v, and Err %v", err, node.Err())
+	}
+	if err := os.Rename(path+".moved", path); err != nil {
+		t.Fatal(err)
+	}
+	for node.Health() != nil && node.Err() == nil {
+		time.Sleep(time.Millisecond)
+	}
+	mustPropose(t, node, "after")
+	node.Close()
+	wantRestored(t, log, "before"+"during"+"after")
 }
 
 func TestSecondNodeOnOneWrappedGroupIsRejected(t *testing.T) {
@@ -144,8 +150,10 @@ func TestSecondNodeOnOneWrappedGroupIsRejected(t *testing.T) {
 			if len(acknowledged) != 1 {
 				t.Fatalf("these nodes have acknowledged a command: %v", acknowledged)
 			}
-			nodes[acknowledged[0]].Close()
-			wantStored(t, log, acknowledged[0])
+			for _, node := range nodes {
+				node.Close()
+			}
+			wantRestored(t, log, "later"+acknowledged[0])
 		})
 	}
 }
