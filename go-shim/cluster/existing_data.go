@@ -17,7 +17,7 @@ const measuredBytesMax = 64 << 20
 // beginMeasuring lets the node measure a DurableFSM. Open must not wait for that, because Save may wait for Open.
 func (s *Server) beginMeasuring(fsm raft.FSM) {
 	if durable, ok := fsm.(raft.DurableFSM); ok {
-		s.measured = raft.Internals(s.Node).InspectInitialState(func() { s.existingBytes.Store(int64(measure(durable))) })
+		s.measured = raft.Internals(s.Node).InspectInitialState(func() { s.existingBytes.Store(int64(s.measure(durable))) })
 	}
 }
 
@@ -40,8 +40,8 @@ func (s *Server) awaitMeasurement(ctx context.Context) (err error) {
 }
 
 // measure returns the size of a snapshot.
-func measure(durable raft.DurableFSM) int {
-	var counter byteCounter
+func (s *Server) measure(durable raft.DurableFSM) int {
+	counter := byteCounter{node: s.Node}
 	if write, err := durable.Save(); err == nil && write != nil {
 		_ = write(&counter) // the bytes before a failure are data too
 	}
@@ -50,11 +50,19 @@ func measure(durable raft.DurableFSM) int {
 
 var errMeasured = errors.New("cluster: the rest of this snapshot is not needed")
 
-// byteCounter is an io.Writer that fails after measuredBytesMax.
-type byteCounter struct{ bytes int }
+// byteCounter is an io.Writer that fails after measuredBytesMax, or once the node has stopped or belongs to a cluster.
+type byteCounter struct {
+	node  *raft.Node
+	bytes int
+}
 
 func (c *byteCounter) Write(b []byte) (int, error) {
-	if c.bytes >= measuredBytesMax {
+	select {
+	case <-c.node.Done():
+		return 0, raft.ErrClosed
+	default:
+	}
+	if c.bytes >= measuredBytesMax || c.node.State().Term > 0 {
 		return 0, errMeasured
 	}
 	c.bytes += len(b)

@@ -128,6 +128,63 @@ func TestEmptyServerReadsOnlyTheBeginningOfALargeDatabase(t *testing.T) {
 	})
 }
 
+// hookedList uses its hook for each Save that the hook does not leave to the list by returning nil and nil.
+type hookedList struct {
+	durableList
+	hook  func(call int) (func(io.Writer) error, error)
+	calls int
+}
+
+func (h *hookedList) Save() (func(io.Writer) error, error) {
+	h.calls++
+	if write, err := h.hook(h.calls); write != nil || err != nil {
+		return write, err
+	}
+	return h.durableList.Save()
+}
+
+func (s *site) startHooked(host string, hook func(call int) (func(io.Writer) error, error), commands ...string) {
+	s.Helper()
+	fsm := &hookedList{hook: hook}
+	fsm.commands, s.fsm = commands, fsm
+	s.start(host)
+	s.fsm, s.lists[host] = nil, &fsm.list
+}
+
+// slowFirstSave writes 1 MiB per second until a write fails.
+func slowFirstSave(call int) (func(io.Writer) error, error) {
+	if call > 1 {
+		return nil, nil
+	}
+	return func(w io.Writer) (err error) {
+		for page := make([]byte, 1<<20); err == nil; {
+			time.Sleep(time.Second)
+			_, err = w.Write(page)
+		}
+		return err
+	}, nil
+}
+
+func TestStopAbortsTheMeasurement(t *testing.T) {
+	run(t, "a", func(s *site) {
+		s.startHooked("a", slowFirstSave)
+		time.Sleep(time.Second / 2)
+		began := time.Now()
+		s.crash("a")
+		if took := time.Since(began); took > time.Second {
+			s.Errorf("Close took %v", took)
+		}
+	})
+}
+
+func TestJoinAbortsTheMeasurement(t *testing.T) {
+	run(t, "a", func(s *site) {
+		s.create("a")
+		s.startHooked("b", slowFirstSave)
+		s.settle("ab")
+	})
+}
+
 // silentList writes nothing for an empty state, which its Restore does not accept.
 type silentList struct{ list }
 
