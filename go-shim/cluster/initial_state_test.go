@@ -185,6 +185,33 @@ func TestJoinAbortsTheMeasurement(t *testing.T) {
 	})
 }
 
+func TestInitReportsNoOtherInitThatMustFail(t *testing.T) {
+	for _, saveTime := range []time.Duration{0, 10 * time.Second} {
+		run(t, "abc", func(s *site) {
+			s.startWith("a", true)
+			s.startWith("b", true)
+			s.startHooked("c", func(int) (func(io.Writer) error, error) { time.Sleep(saveTime); return nil, nil }, "only copy")
+			rejected, ctx := make(chan error, 1), s.ctx()
+			go func() { rejected <- s.servers["a"].Init(ctx) }()
+			err := s.servers["b"].Init(ctx)
+			s.is(<-rejected, raft.ErrConfig, "has more data")
+			s.is(err, raft.ErrConfig, "has more data")
+		})
+	}
+}
+
+func TestInitReportsAnExistingClusterBeforeALargerDatabase(t *testing.T) {
+	run(t, "c", func(s *site) {
+		s.create("c")
+		s.peers = "abc"
+		s.down.Store("bc", true)
+		s.down.Store("cb", true)
+		s.startWith("b", true, "old data")
+		s.startWith("a", true)
+		s.is(s.servers["a"].Init(s.ctx()), cluster.ErrInitialized, "")
+	})
+}
+
 // silentList writes nothing for an empty state, which its Restore does not accept.
 type silentList struct{ list }
 
