@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,38 +15,67 @@ import (
 // measuredBytesMax bounds the work at a start. States of this size or more count as equal.
 const measuredBytesMax = 64 << 20
 
+// measurement is the result of an attempt to measure the state. The zero value means that there is nothing to lose.
+type measurement struct {
+	bytes     int64
+	failure   string // why the size is unknown
+	isPending bool   // the first attempt has not ended
+}
+
 // beginMeasuring lets the node measure a DurableFSM. Open must not wait for that, because Save may wait for Open.
 func (s *Server) beginMeasuring(fsm raft.FSM) {
-	if durable, ok := fsm.(raft.DurableFSM); ok {
-		s.measured = raft.Internals(s.Node).InspectInitialState(func() { s.existingBytes.Store(int64(s.measure(durable))) })
+	durable, ok := fsm.(raft.DurableFSM)
+	if !ok {
+		return
 	}
+	s.existing.Store(&measurement{isPending: true})
+	s.running.Go(func() {
+		for {
+			m := s.measureOnApplier(durable)
+			s.existing.Store(&m)
+			if m.failure == "" || s.pause(s.ctx, s.timeouts.round, nil) != nil {
+				return
+			}
+		}
+	})
 }
 
-// isMeasuring reports whether existingBytes is still unknown.
-func (s *Server) isMeasuring() bool {
-	select {
-	case <-s.measured:
-		return false
-	default:
-		return s.measured != nil
-	}
-}
+// measurement returns the result of the latest attempt.
+func (s *Server) measurement() measurement { return *cmp.Or(s.existing.Load(), &measurement{}) }
 
-// awaitMeasurement waits until existingBytes is known.
+// awaitMeasurement waits until the first attempt has ended.
 func (s *Server) awaitMeasurement(ctx context.Context) (err error) {
-	for err == nil && s.isMeasuring() {
-		err = s.pause(ctx, s.timeouts.round, s.measured)
+	for err == nil && s.measurement().isPending {
+		err = s.pause(ctx, s.timeouts.round/10, nil)
 	}
 	return err
 }
 
-// measure returns the size of a snapshot.
-func (s *Server) measure(durable raft.DurableFSM) int {
-	counter := byteCounter{node: s.Node}
-	if write, err := durable.Save(); err == nil && write != nil {
-		_ = write(&counter) // the bytes before a failure are data too
+// measureOnApplier makes one attempt on the goroutine that calls the FSM.
+func (s *Server) measureOnApplier(durable raft.DurableFSM) measurement {
+	var m measurement
+	select {
+	case <-raft.Internals(s.Node).InspectInitialState(func() { m = s.measure(durable) }):
+		return m
+	case <-s.Done():
+		return measurement{failure: cmp.Or(s.Err(), raft.ErrClosed).Error()}
 	}
-	return min(counter.bytes, measuredBytesMax)
+}
+
+// measure counts the bytes of a snapshot.
+func (s *Server) measure(durable raft.DurableFSM) measurement {
+	counter := byteCounter{node: s.Node}
+	write, err := durable.Save()
+	if err == nil && write == nil {
+		err = errors.New("Save returned neither a function nor an error")
+	}
+	if err == nil {
+		err = write(&counter)
+	}
+	if err != nil && counter.bytes < measuredBytesMax && s.State().Term == 0 {
+		return measurement{failure: cmp.Or(err.Error(), "Save failed")}
+	}
+	return measurement{bytes: int64(min(counter.bytes, measuredBytesMax))}
 }
 
 var errMeasured = errors.New("cluster: the rest of this snapshot is not needed")
@@ -73,4 +103,10 @@ func (c *byteCounter) Write(b []byte) (int, error) {
 func errMoreData(peer status) error {
 	return fmt.Errorf("%w: the FSM at %s has more data than this server's, and would lose it: choose the server whose "+
 		"data the cluster must have, restart the others with their FSMs' files moved aside, and run the init on that server", raft.ErrConfig, peer.at)
+}
+
+// errUnknownSize is why Init cannot compare a server's state.
+func errUnknownSize(address, failure string) error {
+	return fmt.Errorf("%w: cannot measure the FSM's data at %s: %s: run the init again once Save works on that server",
+		raft.ErrSnapshotFailed, address, failure)
 }

@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"errors"
 	"io"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -209,6 +210,42 @@ func TestInitReportsAnExistingClusterBeforeALargerDatabase(t *testing.T) {
 		s.startWith("b", true, "old data")
 		s.startWith("a", true)
 		s.is(s.servers["a"].Init(s.ctx()), cluster.ErrInitialized, "")
+	})
+}
+
+func TestInitReplacesNoDatabaseWhoseSaveHasFailed(t *testing.T) {
+	busy := errors.New("busy")
+	for name, failure := range map[string]func() (func(io.Writer) error, error){
+		"declined":    func() (func(io.Writer) error, error) { return nil, busy },
+		"write fails": func() (func(io.Writer) error, error) { return func(io.Writer) error { return busy }, nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, "ab", func(s *site) {
+				var works atomic.Bool
+				s.written = []string{"only copy"}
+				s.startWith("a", true)
+				s.startHooked("b", func(int) (func(io.Writer) error, error) {
+					if works.Load() {
+						return nil, nil
+					}
+					return failure()
+				}, s.written...)
+				s.is(s.servers["a"].Init(s.ctx()), raft.ErrSnapshotFailed, address("b")+": busy")
+				s.is(s.servers["b"].Init(s.ctx()), raft.ErrSnapshotFailed, address("b")+": busy")
+				works.Store(true)
+				s.is(s.servers["a"].Init(s.ctx()), raft.ErrConfig, "has more data")
+				s.must(s.servers["b"].Init(s.ctx()))
+				s.settle("ab")
+			})
+		})
+	}
+}
+
+func TestInitDoesNotWaitForAPeerThatStoppedDuringItsMeasurement(t *testing.T) {
+	run(t, "ab", func(s *site) {
+		s.startWith("a", true)
+		s.startHooked("b", func(int) (func(io.Writer) error, error) { runtime.Goexit(); return nil, nil })
+		s.is(s.servers["a"].Init(s.ctx()), raft.ErrSnapshotFailed, "Goexit")
 	})
 }
 

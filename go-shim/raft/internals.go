@@ -46,7 +46,7 @@ func (i *internals) SaveInitialState(ctx context.Context) error {
 }
 
 // InspectInitialState lets the applier call run, unless it has applied a part of the log by then. The channel is
-// closed after that, or never if the node stops first. Call it at most once.
+// closed after that, or never if the node stops first. Call it again only after the channel is closed.
 func (i *internals) InspectInitialState(run func()) <-chan struct{} {
 	done := make(chan struct{})
 	i.mu.Lock()
