@@ -43,14 +43,6 @@ func (s *Server) beginMeasuring(fsm raft.FSM) {
 // measurement returns the result of the latest attempt.
 func (s *Server) measurement() measurement { return *cmp.Or(s.existing.Load(), &measurement{}) }
 
-// awaitMeasurement waits until the first attempt has ended.
-func (s *Server) awaitMeasurement(ctx context.Context) (err error) {
-	for err == nil && s.measurement().isPending {
-		err = s.pause(ctx, s.timeouts.round/10, nil)
-	}
-	return err
-}
-
 // measureOnApplier makes one attempt on the goroutine that calls the FSM.
 func (s *Server) measureOnApplier(durable raft.DurableFSM) measurement {
 	var m measurement
@@ -97,6 +89,38 @@ func (c *byteCounter) Write(b []byte) (int, error) {
 	}
 	c.bytes += len(b)
 	return len(b), nil
+}
+
+// checkExistingData returns an error if a peer has more data than this server. Init calls it before it marks the server,
+// so a server that fails here never makes another Init give up.
+func (s *Server) checkExistingData(ctx context.Context, isForced bool) error {
+	if s.existing.Load() == nil {
+		return nil
+	}
+	_, err := s.awaitEmptyPeers(ctx, isForced, s.compareSizes)
+	return err
+}
+
+// compareSizes is a peerCheck. An existing cluster, or another Init, takes precedence over the sizes.
+func (s *Server) compareSizes(peers []status, isForced bool) (isContended bool, err error) {
+	if isContended, err = s.checkPeers(peers, isForced); isContended || err != nil {
+		return isContended, err
+	}
+	own := s.measurement()
+	for _, peer := range peers {
+		switch {
+		case peer.err != nil || peer.ID == s.nodeConfig.ID:
+		case own.isPending || peer.IsMeasuring:
+			isContended = true
+		case own.failure != "":
+			return false, errUnknownSize(s.config.Address, own.failure)
+		case peer.MeasureFailure != "":
+			return false, errUnknownSize(peer.at, peer.MeasureFailure)
+		case peer.ExistingBytes > own.bytes:
+			return false, errMoreData(peer)
+		}
+	}
+	return isContended, nil
 }
 
 // errMoreData is why Init rejects a peer that has a larger state.
