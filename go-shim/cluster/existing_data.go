@@ -91,18 +91,19 @@ func (c *byteCounter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// checkExistingData returns an error if a peer has more data than this server. Init calls it before it marks the server,
-// so a server that fails here never makes another Init give up.
+// checkExistingData asks the peers of a DurableFSM before Init marks the server. A server that has less data
+// than a peer then fails without making another Init give up.
 func (s *Server) checkExistingData(ctx context.Context, isForced bool) error {
 	if s.existing.Load() == nil {
 		return nil
 	}
-	_, err := s.awaitEmptyPeers(ctx, isForced, s.compareSizes)
+	_, err := s.awaitEmptyPeers(ctx, isForced)
 	return err
 }
 
-// compareSizes is a peerCheck. An existing cluster, or another Init, takes precedence over the sizes.
-func (s *Server) compareSizes(peers []status, isForced bool) (isContended bool, err error) {
+// checkPeersAndSizes is checkPeers, followed by a comparison of the sizes. It also asks for another
+// round while a size is being measured.
+func (s *Server) checkPeersAndSizes(peers []status, isForced bool) (isContended bool, err error) {
 	if isContended, err = s.checkPeers(peers, isForced); isContended || err != nil {
 		return isContended, err
 	}
