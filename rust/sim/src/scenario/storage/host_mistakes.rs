@@ -17,6 +17,7 @@ impl Scenario {
         self.recover_under_old_id(cluster, at);
         self.ignore_changes(cluster, at);
         (0..cluster.servers.len()).for_each(|at| remove_voter_in_silence(cluster, at));
+        (0..cluster.servers.len()).for_each(|at| remove_voter_after_election(cluster, at));
     }
 
     /// A server that has the cluster's ID, and no snapshot, must not start with other initial voters (rule 106).
@@ -138,6 +139,39 @@ fn remove_voter_in_silence(cluster: &mut Cluster, at: usize) {
             .storage_fault(at, "is asked for a removal while the voters are down");
         cluster.check(liveness::require(result.is_err(), || {
             format!("{} accepts a change that leaves no running majority", name(at))
+        }));
+    }
+}
+
+/// A leader must not remove a voter if half of the others have not replied to it, however new it is (rule 78).
+fn remove_voter_after_election(cluster: &mut Cluster, at: usize) {
+    let server = &cluster.servers[at];
+    let Some(raft) = server.raft.as_ref().filter(|_| server.identity.is_enabled) else {
+        return;
+    };
+    // A server stores a term before it replies in it, and only another disk can have lost that term.
+    let is_unheard = |id: NodeId| {
+        cluster.servers.get(id as usize - 1).is_some_and(|voter| {
+            voter.identity.sender.storage == 0 && voter.disk.contents().0.hard_state.term < raft.status().term
+        })
+    };
+    let voters = &raft.members().voters;
+    let followers = raft.peers().into_iter().map(|peer| peer.id);
+    let (unheard, others): (Vec<_>, Vec<_>) = followers
+        .filter(|id| voters.contains(id))
+        .partition(|id| is_unheard(*id));
+    let Some(&removed) = others.first().filter(|_| 2 * unheard.len() >= voters.len() - 1) else {
+        return;
+    };
+    let removal = Change::new(vec![(removed, Standing::Removed)]);
+    // The core's clock never goes back, so 0 is the time of its latest input.
+    if raft.clone().force_change(0, removal.clone(), false).is_ok() {
+        let result = raft.clone().propose_change(0, removal, false);
+        cluster
+            .trace
+            .storage_fault(at, "is asked for a removal before the voters have replied");
+        cluster.check(liveness::require(result.is_err(), || {
+            format!("{} accepts a change that needs voters that have not replied", name(at))
         }));
     }
 }
