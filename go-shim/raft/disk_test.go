@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pontoon.dev/go-shim/raft"
@@ -345,6 +346,7 @@ func TestClusterWithoutAnyLogCanBeRescued(t *testing.T) {
 	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
 		dir := onDisks(c)
 		result, err := c.Leader().Propose(context.Background(), nil)
+		synctest.Wait() // Propose needs only a majority, so the third server may still be saving the entry
 		for _, id := range c.Voters {
 			err = errors.Join(err, os.RemoveAll(dir(id)))
 		}
