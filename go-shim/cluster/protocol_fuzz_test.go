@@ -23,7 +23,7 @@ func FuzzControlMessages(f *testing.F) {
 	f.Add([]byte(`{"From":"b:7001","To":"a:7001","Inviter":"b:7001"}`),
 		[]byte(`{"ID":7,"Cluster":9,"Address":"b:7001","Leader":"b:7001","Peers":["a:7001"],"Failure":"x","Causes":[1]}`))
 	f.Add([]byte(`{"From":"b:7001","To":"a:7001","CallBack":true,"Cluster":9,"Join":7,"MemberAddress":"b:7001,b:6379"}`),
-		[]byte(`{"ID":7,"Address":"b:7001","IsEmpty":true,"KnowsLearners":true}`))
+		[]byte(`{"ID":7,"Address":"b:7001","IsEmpty":true}`))
 	f.Add([]byte(`{"Remove":7,"Caller":1}`), []byte(`[[`))
 	f.Fuzz(func(t *testing.T, request, status []byte) {
 		run(t, "ab", func(s *site) {

@@ -12,13 +12,12 @@ func TestCommandsOfEntryVersion2AreFixed(t *testing.T) {
 	want := map[bool]string{
 		true: "append decr decrby del expire expireat flushall flushdb getdel getex getset incr incrby mset msetnx " +
 			"once persist pexpire pexpireat psetex rename renamenx set setex setnx unlink",
-		false: "dbsize exists expiretime get keys mget pexpiretime pttl scan strlen touch ttl type",
+		false: "dbsize exists expiretime get getrange keys mget pexpiretime pttl scan strlen touch ttl type",
 	}
 	for isWrite, names := range want {
 		var got []string
 		for name, c := range commands {
-			isLogged := c.run != nil && c.name != "getrange" // see TestGetRangeAndTimeStayOutOfTheLog
-			if name == c.name && isLogged && c.has(writes) == isWrite {
+			if name == c.name && c.run != nil && c.has(writes) == isWrite {
 				got = append(got, name)
 			}
 		}

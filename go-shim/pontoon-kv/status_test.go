@@ -1,6 +1,8 @@
 package main
 
 import (
+	"encoding/binary"
+	"hash/crc32"
 	"io"
 	"net"
 	"net/http"
@@ -45,18 +47,20 @@ func TestHealthyMetricAgreesWithHealthPath(t *testing.T) {
 	}
 }
 
-// listenAsReleaseBefore020 returns the address of a server whose first reply is a frame without checks.
-func (c *cluster) listenAsReleaseBefore020() string {
+// listenAsOldRelease returns the address of a server whose first reply names the protocol version 0.
+func (c *cluster) listenAsOldRelease() string {
 	listener, err := net.Listen("tcp", free(c.T))
 	c.must(err)
 	c.Cleanup(func() { listener.Close() })
+	firstReply := []byte{20: 4} // a frame without a body, and with the check of that length
+	binary.LittleEndian.PutUint32(firstReply[8:], crc32.Checksum(firstReply, crc32.MakeTable(crc32.Castagnoli)))
 	go func() {
 		for {
 			conn, err := listener.Accept()
 			if err != nil {
 				return
 			}
-			_, _ = conn.Write([]byte{0: 2, 4: 1, 12: 1, 21: 'h', 22: 'i'})
+			_, _ = conn.Write(firstReply)
 			_, _ = io.Copy(io.Discard, conn)
 			conn.Close()
 		}
@@ -67,7 +71,7 @@ func (c *cluster) listenAsReleaseBefore020() string {
 // The other voters are a majority, so no fault gives the upgrade step.
 func TestLeaderWarnsOfAMemberWithAnOldRelease(t *testing.T) {
 	c, log, db := &cluster{T: t}, &storage.Memory{}, newDatabase()
-	own, old := free(t), c.listenAsReleaseBefore020()
+	own, old := free(t), c.listenAsOldRelease()
 	c.must(raft.Bootstrap(log, raft.Member{ID: 1, Address: own}, raft.Member{ID: 2, Address: old, Learner: true}))
 	tcp, err := transport.Listen(transport.Options{ID: 1, Address: own, InsecurePlainText: true})
 	c.must(err)
@@ -82,6 +86,6 @@ func TestLeaderWarnsOfAMemberWithAnOldRelease(t *testing.T) {
 		s.statusHandler().ServeHTTP(response, httptest.NewRequest("GET", "/health", nil))
 		body := response.Body.String()
 		return response.Code == http.StatusOK && strings.HasPrefix(body, "warning: no reply from server 2 at "+old) &&
-			strings.Contains(body, "before 0.2.0: stop all servers, upgrade them")
+			strings.Contains(body, "versions 0 to 0, and this one 1 to 1): stop all servers, upgrade them")
 	})
 }

@@ -35,6 +35,30 @@ func (d view) mget(args [][]byte) reply {
 	return array(values...)
 }
 
+func (d view) getrange(args [][]byte) reply {
+	first, isFirstValid := parseInteger(args[2])
+	last, isLastValid := parseInteger(args[3])
+	if !isFirstValid || !isLastValid {
+		return badNumber
+	}
+	if first < 0 && first > last {
+		return text("")
+	}
+	data := d.bulk(args[1]).data
+	size := int64(len(data))
+	if first < 0 {
+		first = max(size+first, 0)
+	}
+	if last < 0 {
+		last = max(size+last, 0)
+	}
+	last = min(last, size-1)
+	if first > last {
+		return text("")
+	}
+	return bulk(data[first : last+1])
+}
+
 func (d view) strlen(args [][]byte) reply { return integer(int64(len(d.bulk(args[1]).data))) }
 
 // setOptions are the options of SET and GETEX.

@@ -22,7 +22,6 @@ type answerer struct {
 	slot      *connSlot
 	from      *sender
 	source    string // the sender's IP address
-	release   releaseCheck
 
 	requests *frameReader
 	turns    turns
@@ -35,7 +34,7 @@ type answerer struct {
 // answerRequests passes each request to its peer until the connection ends.
 func (t *TCP) answerRequests(conn net.Conn, hello greeting, slot *connSlot, from *sender) {
 	a := &answerer{
-		transport: t, slot: slot, from: from, release: releaseCheck{transport: t, hello: hello},
+		transport: t, slot: slot, from: from,
 		requests: newFrameReader(requestReader{conn, slot, from}), turns: turns{latest: map[uint64]chan struct{}{}}, replies: newOutbox(nil),
 		room: make(chan struct{}, answeringMax), stop: make(chan struct{}), broken: make(chan struct{}),
 	}
@@ -63,9 +62,6 @@ func (t *TCP) answerRequests(conn net.Conn, hello greeting, slot *connSlot, from
 func (a *answerer) next() (*task, error) {
 	t := a.transport
 	request, err := a.requests.next()
-	if err == nil {
-		err = a.release.admit(request.group)
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -39,7 +39,7 @@ func TestIdleConnectionsAreBoundedAndDoNotLockMembersOut(t *testing.T) {
 		max   int
 	}{
 		"before the handshake": {[]byte("p"), limits.handshakes.max},
-		"after the handshake":  {greeting{purpose: forRequests, from: 9, to: 2}.encode(), limits.requests.max},
+		"after the handshake":  {greeting{purpose: forRequests, from: 9, to: 2, group: ownVersions.encode()}.encode(), limits.requests.max},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := &link{}
@@ -66,7 +66,7 @@ func TestConnectionsWithoutRequestsDoNotDisplaceARequest(t *testing.T) {
 		})
 		result := sendTo2(one, []byte("x"))
 		time.Sleep(100 * time.Millisecond)
-		openIdle(t, l, limits.requests.max+10, greeting{purpose: forRequests, from: 9, to: 2}.encode())
+		openIdle(t, l, limits.requests.max+10, greeting{purpose: forRequests, from: 9, to: 2, group: ownVersions.encode()}.encode())
 		if err := (<-result).err; err != nil {
 			t.Error(err)
 		}

@@ -2,14 +2,11 @@ package transport
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
-	"io"
 	"math"
 	"math/rand/v2"
-	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -97,54 +94,9 @@ func uncheckedFrames() map[string][]byte {
 	return map[string][]byte{"no checksum": append(plain[:], body...), "only a checksum": append(summed[:], body...)}
 }
 
-func TestRequestWithoutChecksIsRejectedAndLogged(t *testing.T) {
-	for name, request := range uncheckedFrames() {
-		synctest.Test(t, func(t *testing.T) {
-			l, logs := &link{}, &logLines{}
-			listenOn(t, l, Options{ID: 2, Logger: logs.logger()}).Group(1).Serve(handlerFunc(func([]byte) ([]byte, error) {
-				t.Errorf("%s: the request is delivered", name)
-				return nil, nil
-			}))
-			conn := must(l.connect(context.Background(), "", ""))
-			defer conn.Close()
-			must(conn.Write(append(greeting{purpose: forRequests, from: 1, to: 2}.encode(), request...)))
-			must(io.ReadAll(conn)) // the server closes the connection
-			if logs.count("a release before 0.2.0: stop all servers") != 1 {
-				t.Errorf("%s: the log does not name the cause", name)
-			}
-		})
-	}
-}
-
-func TestReplyWithoutChecksIsRejectedAndLogged(t *testing.T) {
-	for name, reply := range uncheckedFrames() {
-		synctest.Test(t, func(t *testing.T) {
-			l, logs := &link{accepted: make(chan net.Conn, 1)}, &logLines{}
-			go func() {
-				conn := <-l.accepted
-				defer conn.Close()
-				must(readGreeting(conn))
-				must(newFrameReader(conn).next())
-				must(conn.Write(reply))
-				_, _ = io.Copy(io.Discard, conn) // the client closes the connection
-			}()
-			one := connectTo(listenOn(t, &link{}, Options{ID: 1, Logger: logs.logger()}), l, 2)
-			if got := <-sendTo2(one, []byte("hi")); !errors.Is(got.err, errOldRelease) {
-				t.Errorf("%s: got %q, %v", name, got.reply, got.err)
-			}
-			if logs.count("a release before 0.2.0: stop all servers") != 1 {
-				t.Errorf("%s: the log does not name the cause", name)
-			}
-		})
-	}
-}
-
-func TestLaterFrameWithoutChecksIsCorrupt(t *testing.T) {
-	var first [frameHeader]byte
-	(&frame{}).encodeHeader(&first)
-	for name, second := range uncheckedFrames() {
-		r := newFrameReader(bytes.NewReader(append(first[:], second...)))
-		must(r.next())
+func TestFrameWithoutChecksIsCorrupt(t *testing.T) {
+	for name, encoded := range uncheckedFrames() {
+		r := newFrameReader(bytes.NewReader(encoded))
 		if _, err := r.next(); !errors.Is(err, errCorrupt) {
 			t.Errorf("%s: got %v", name, err)
 		}

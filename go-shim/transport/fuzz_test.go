@@ -22,7 +22,7 @@ func (recordedConn) SetReadDeadline(time.Time) error { return nil }
 func FuzzConnection(f *testing.F) {
 	var header [frameHeader]byte
 	(&frame{number: 1, group: 1, body: []byte("abc")}).encodeHeader(&header)
-	f.Add(append(append(greeting{purpose: forRequests}.encode(), header[:]...), "abc"...))
+	f.Add(append(append(greeting{purpose: forRequests, group: ownVersions.encode()}.encode(), header[:]...), "abc"...))
 	f.Add([]byte("\x03\x00\x00\x00abc\x00\x00\x00\x00"))
 	f.Add(binary.LittleEndian.AppendUint32(nil, noSnapshot))
 	f.Fuzz(func(t *testing.T, input []byte) {

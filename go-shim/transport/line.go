@@ -193,7 +193,10 @@ func (l *line) use(conn net.Conn, outbox *outbox) error {
 	defer close(stop)
 	replies := newFrameReader(replyReader{conn, l})
 	first, err := replies.next()
-	if err = l.to.checkFirstReply(first, err); err != nil {
+	if err == nil {
+		err = ownVersions.check(decodeVersions(first.group))
+	}
+	if err != nil {
 		l.transport.logInvalidFrame(conn, err)
 		return err
 	}

@@ -10,13 +10,12 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 )
 
 const upgradeStep = "stop all servers, upgrade them to the same release, and then start them again"
 
-// laterReleases says for some ranges of versions whether this release works with them.
-var laterReleases = map[versions]bool{{0, 1}: true, {0, 7}: true, {1, 2}: true, {2, 2}: false, {3, 9}: false}
+// otherReleases says for some ranges of versions whether this release works with them.
+var otherReleases = map[versions]bool{{0, 0}: false, {0, 1}: true, {0, 7}: true, {1, 2}: true, {2, 2}: false, {3, 9}: false}
 
 func encodeFrame(f frame) []byte {
 	var header [frameHeader]byte
@@ -54,11 +53,6 @@ func replyAs(t *testing.T, first []byte, reply func(request frame) []byte) *link
 
 func serverWith(t *testing.T, v versions) *link {
 	return replyAs(t, encodeFrame(frame{group: v.encode()}), encodeFrame)
-}
-
-// serverBefore020 sends no first frame, and has no checks in its replies.
-func serverBefore020(t *testing.T) *link {
-	return replyAs(t, nil, func(frame) []byte { return uncheckedFrames()["no checksum"] })
 }
 
 // receiver is server 2, whose connections to server 1 use the link in back.
@@ -100,12 +94,10 @@ func (r *receiver) open(t *testing.T, v versions) net.Conn {
 func (r *receiver) handles(conn net.Conn) bool {
 	before := r.handled.Load()
 	_, _ = conn.Write(encodeFrame(frame{number: 1, group: 1, body: []byte("hi")})) // it may be closed
-	time.Sleep(callBackTimeout)
 	synctest.Wait()
 	return r.handled.Load() > before
 }
 
-// Release 0.2.0 ignores the group in both, rejects any other magic or purpose, and takes the name "probe" for a probe.
 func TestHandshakeAndFirstReplyNameTheVersions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &link{accepted: make(chan net.Conn, 1)}
@@ -113,24 +105,18 @@ func TestHandshakeAndFirstReplyNameTheVersions(t *testing.T) {
 		conn, hello := <-l.accepted, make([]byte, greetingBytes)
 		must(io.ReadFull(conn, hello))
 		conn.Close()
-		const want = "706f6e746f6f6e31 01 0100000000000000 0200000000000000 0000000000000000 0100000000000000 00"
+		const want = "706f6e746f6f6e31 01 0100000000000000 0200000000000000 0000000000000000 0100000001000000 00"
 		if got := hex.EncodeToString(hello); got != strings.ReplaceAll(want, " ", "") {
 			t.Errorf("the handshake is %s", got)
 		}
-		if first := must(newFrameReader(newReceiver(t).open(t, versions{})).next()); first.number != 0 || first.group != 1 {
+		if first := must(newFrameReader(newReceiver(t).open(t, ownVersions)).next()); first.number != 0 || first.group != 1<<32|1 {
 			t.Errorf("the first reply is %+v", first)
 		}
 	})
 }
 
-func TestReleaseThatHasDroppedAVersionRejectsIt(t *testing.T) {
-	if err := (versions{1, 2}).check(versions{}); !errors.Is(err, errVersions) {
-		t.Errorf("got %v", err)
-	}
-}
-
 func TestRequestsNeedACommonVersion(t *testing.T) {
-	for v, works := range laterReleases {
+	for v, works := range otherReleases {
 		synctest.Test(t, func(t *testing.T) {
 			r := newReceiver(t)
 			conn := r.open(t, v)
@@ -148,7 +134,7 @@ func TestRequestsNeedACommonVersion(t *testing.T) {
 }
 
 func TestRepliesNeedACommonVersion(t *testing.T) {
-	for v, works := range laterReleases {
+	for v, works := range otherReleases {
 		synctest.Test(t, func(t *testing.T) {
 			r := newReceiver(t)
 			r.back.Store(serverWith(t, v))
@@ -164,77 +150,4 @@ func TestRepliesNeedACommonVersion(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestSenderWithoutAVersionIsCheckedByItsReplies(t *testing.T) {
-	for name, c := range map[string]struct {
-		server func(*testing.T) *link
-		works  bool
-	}{
-		"0.2.0":        {func(t *testing.T) *link { return serverWith(t, versions{}) }, true},
-		"before 0.2.0": {serverBefore020, false},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			r := newReceiver(t)
-			r.back.Store(c.server(t))
-			r.group.SetAddress(1, "back:1")
-			for range 3 {
-				if got := r.handles(r.open(t, versions{})); got != c.works {
-					t.Errorf("%s: handled is %v", name, got)
-				}
-			}
-			if isLogged := r.logs.count("a release before 0.2.0: "+upgradeStep) > 0; isLogged == c.works {
-				t.Errorf("%s: the step is in the log: %v", name, isLogged)
-			}
-		})
-	}
-}
-
-func TestOldSenderIsRejectedOnceItHasAnAddress(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newReceiver(t)
-		r.back.Store(serverBefore020(t))
-		conn := r.open(t, versions{})
-		if !r.handles(conn) {
-			t.Error("a new server cannot learn the address of its leader")
-		}
-		r.group.SetAddress(1, "back:1")
-		if r.handles(conn) {
-			t.Error("the request is handled")
-		}
-	})
-}
-
-func TestOldSenderIsRejectedOnceItIsReachable(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newReceiver(t)
-		r.group.SetAddress(1, "back:1")
-		conn := r.open(t, versions{})
-		if !r.handles(conn) {
-			t.Error("a leader of 0.2.0 is rejected if only its own connections work")
-		}
-		r.back.Store(serverBefore020(t))
-		time.Sleep(2 * handshakeTimeout)
-		if r.handles(conn) {
-			t.Error("the request is handled")
-		}
-	})
-}
-
-func TestOldSenderIsAcceptedAfterItsUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newReceiver(t)
-		r.back.Store(serverBefore020(t))
-		r.group.SetAddress(1, "back:1")
-		if r.handles(r.open(t, versions{})) {
-			t.Error("the old release's request is handled")
-		}
-		if !r.handles(r.open(t, ownVersions)) {
-			t.Error("this release's request is rejected")
-		}
-		r.back.Store(serverWith(t, versions{}))
-		if !r.handles(r.open(t, versions{})) {
-			t.Error("the request of 0.2.0 is rejected")
-		}
-	})
 }

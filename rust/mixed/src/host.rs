@@ -2,7 +2,6 @@
 
 use super::raft::{Apply, Config, Index, Outgoing, Payload, Raft, ReceiveError, Restored, Role};
 use super::testhost::{Batch, Disk, Step};
-use super::{DECIDE_CHANGE, ENABLE_CHANGE_DECISIONS, FORCE_CHANGE};
 use crate::history::History;
 use crate::server::{Input, Packet, Server, Settings, decode, encode};
 
@@ -38,7 +37,7 @@ pub fn start(settings: Settings, disk: Option<&[u8]>, seed: u64, now_ms: u64) ->
         commit_index,
     };
     let mut raft = Raft::restore(config, stored.clone(), now_ms).expect("each core starts on the other's disk");
-    ENABLE_CHANGE_DECISIONS(&mut raft);
+    raft.enable_change_decisions().expect("nothing is applied yet");
     Box::new(Host {
         settings,
         raft,
@@ -66,7 +65,7 @@ impl Server for Host {
             }
             Input::Transfer(to) => drop(self.raft.transfer(now_ms, to)),
             Input::ReportDown(id) => self.raft.server_down(now_ms, id),
-            Input::Change(change) => drop(FORCE_CHANGE(&mut self.raft, now_ms, decode(&encode(change)), false)),
+            Input::Change(change) => drop(self.raft.force_change(now_ms, decode(&encode(change)), false)),
             Input::Receive(packet) => self.receive(now_ms, &packet),
             Input::ReportLost(packet) => self.raft.undelivered(now_ms, packet.to, packet.request_id),
         }
@@ -123,7 +122,7 @@ impl Host {
 
     /// Finishes the membership change in progress, or else takes the next entries.
     fn apply(&mut self, now_ms: u64, history: &mut History) {
-        if let Some(members) = DECIDE_CHANGE(&mut self.raft, now_ms, self.accepts_change) {
+        if let Some(members) = self.raft.decide_change(now_ms, self.accepts_change) {
             return history.record_members(self.applied_index, decode(&encode(members)));
         }
         match self.raft.next_apply(1000) {

@@ -15,20 +15,12 @@ use history::Counts;
 mod current {
     use {pontoon_core as raft, pontoon_testhost as testhost};
     pub mod host;
-    const ENABLE_CHANGE_DECISIONS: fn(&mut raft::Raft) = |raft| raft.enable_change_decisions().unwrap();
-    const DECIDE_CHANGE: fn(&mut raft::Raft, u64, bool) -> Option<&raft::Membership> = raft::Raft::decide_change;
-    const FORCE_CHANGE: fn(&mut raft::Raft, u64, raft::Change, bool) -> Result<raft::Proposal, raft::Refused> =
-        raft::Raft::force_change;
 }
 #[path = "."]
 mod released {
     use {released_core as raft, released_testhost as testhost};
     #[allow(clippy::duplicate_mod)]
     pub mod host;
-    const ENABLE_CHANGE_DECISIONS: fn(&mut raft::Raft) = |_| {};
-    const DECIDE_CHANGE: fn(&mut raft::Raft, u64, bool) -> Option<&raft::Membership> = raft::Raft::apply_change;
-    const FORCE_CHANGE: fn(&mut raft::Raft, u64, raft::Change, bool) -> Result<raft::Proposal, raft::Refused> =
-        raft::Raft::propose_change;
 }
 
 /// This many seeds must include each kind of event, or they have tested too little.
