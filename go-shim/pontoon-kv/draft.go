@@ -32,9 +32,10 @@ type draft struct {
 	checkTime func() error
 
 	keys      map[string]draftKey
-	isFlushed bool  // the keys of base are gone
-	bytes     int   // of the keys, and of the written values
-	err       error // the latest command has exceeded a limit, or has found that the watch has failed
+	index     *draftIndex // of keys; nil until SCAN, KEYS or DBSIZE needs it
+	isFlushed bool        // the keys of base are gone
+	bytes     int         // of the keys, and of the written values
+	err       error       // the latest command has exceeded a limit, or has found that the watch has failed
 
 	// The state at the latest savepoint.
 	saved      map[string]savedKey // for each key that was written since then
@@ -98,6 +99,7 @@ func (d *draft) rollBack() {
 		}
 	}
 	d.isFlushed, d.err = d.wasFlushed, nil
+	d.index = nil
 }
 
 // load reads a key from the state machine. It fails the draft as soon as an earlier key has changed, so that no
@@ -115,8 +117,25 @@ func (d *draft) load(key []byte) (k draftKey) {
 		k.value, k.exists = value{slices.Clip(v.data), v.expires}, true // APPEND must not use the spare capacity
 		d.watch.expires = earlierExpiry(d.watch.expires, v.expires)
 	}
-	d.keys[string(key)] = k
+	d.setKey(string(key), k, true)
 	return k
+}
+
+func (d *draft) setKey(key string, k draftKey, isNew bool) {
+	d.keys[key] = k
+	if d.index != nil {
+		d.index.update(key, k.exists, isNew)
+	}
+}
+
+func (d *draft) indexed() *draftIndex {
+	if d.index == nil {
+		d.index = &draftIndex{}
+		for key, k := range d.keys {
+			d.index.update(key, k.exists, true)
+		}
+	}
+	return d.index
 }
 
 // checkWatch needs the lock of base.
@@ -166,7 +185,7 @@ func (d *draft) write(key string, k draftKey) {
 	}
 	d.bytes += len(k.data)
 	k.isWritten, k.wasPut = true, k.wasPut || before.wasPut
-	d.keys[key] = k
+	d.setKey(key, k, !isKnown)
 	d.checkSize(0)
 }
 
@@ -188,22 +207,20 @@ func (d *draft) readAll(read func(keys *keyspace)) {
 	read(d.base.keys)
 }
 
+// countKeys looks each of the draft's keys up only once, because any later change of the state machine fails the draft.
 func (d *draft) countKeys() (count int) {
-	for _, k := range d.keys {
-		if k.exists {
-			count++
-		}
-	}
+	x := d.indexed()
 	if d.isFlushed {
-		return count
+		return x.existing
 	}
 	d.readAll(func(keys *keyspace) {
-		count += keys.count
-		for key := range d.keys {
+		for _, key := range x.uncounted {
 			if _, isStored := keys.get([]byte(key)); isStored {
-				count--
+				x.stored++
 			}
 		}
+		x.uncounted = nil
+		count = keys.count - x.stored + x.existing
 	})
 	return count
 }
@@ -221,29 +238,32 @@ func (d *draft) scanKeys(cursor uint64, count int64, pattern []byte) (listed []r
 			d.checkSize(len(listed) * draftKeyCost)
 		}
 	}
-	for from := cursor; count > 0 && !d.isFlushed && d.err == nil; from, count = next, count-scanChunk {
+	end := d.indexed().stepEnd(cursor, count)
+	next = cursor
+	if d.isFlushed {
+		next = end
+	}
+	for ; count > 0 && next != end && d.err == nil; count -= scanChunk {
 		var chunk [][]byte
-		chunk, next = d.scanBase(from, min(count, scanChunk))
+		chunk, next = d.scanBase(next, end, min(count, scanChunk))
 		for _, key := range chunk {
 			visit(key)
 		}
-		if next == 0 {
+	}
+	for key := range d.index.from(cursor) {
+		if key.position >= next {
 			break
 		}
+		visit([]byte(key.name))
 	}
-	for key, k := range d.keys {
-		if p := position([]byte(key)); k.exists && cursor <= p && (p < next || next == 0) {
-			visit([]byte(key))
-		}
-	}
-	return listed, next
+	return listed, next % positionEnd
 }
 
 // scanBase leaves out the keys that the draft has. It watches the expiry of the others, as load does.
-func (d *draft) scanBase(cursor uint64, count int64) (chunk [][]byte, next uint64) {
+func (d *draft) scanBase(cursor, end uint64, count int64) (chunk [][]byte, next uint64) {
 	var expired [][]byte
 	d.readAll(func(keys *keyspace) {
-		next = keys.scan(cursor, count, func(key []byte, v value) {
+		next = keys.scanUntil(cursor, end, count, func(key []byte, v value) {
 			switch _, isKnown := d.keys[string(key)]; {
 			case isKnown || v.hasExpired(d.base.now):
 			case v.hasExpired(d.view.now):

@@ -13,7 +13,8 @@ import (
 const (
 	shardBits   = 14 // of a key's hash select its shard
 	shardCount  = 1 << shardBits
-	tagBits     = 22 // more of the hash are kept in its index slot
+	tagBits     = 22                         // more of the hash are kept in its index slot
+	positionEnd = 1 << (shardBits + tagBits) // is above the position of every key
 	offsetBits  = 15
 	addressBits = 64 - tagBits
 	addressMask = 1<<addressBits - 1
@@ -245,21 +246,26 @@ func (k *keyspace) compact() {
 // scan visits about count keys from a position on, and returns the next position, or 0 at the end.
 // Keys that share a position are visited in the same call.
 func (k *keyspace) scan(cursor uint64, count int64, visit func(key []byte, v value)) uint64 {
+	return k.scanUntil(cursor, positionEnd, count, visit) % positionEnd
+}
+
+// scanUntil is scan for the positions below end. It returns end if it has visited them all.
+func (k *keyspace) scanUntil(cursor, end uint64, count int64, visit func(key []byte, v value)) uint64 {
 	previous := uint64(math.MaxUint64)
-	for i, from := cursor>>tagBits, cursor<<addressBits; i < shardCount; i, from = i+1, 0 {
+	for i, from := cursor>>tagBits, cursor<<addressBits; i<<tagBits < end; i, from = i+1, 0 {
 		slots := k.shards[i].slots
 		at, _ := slices.BinarySearch(slots, from)
 		for _, slot := range slots[at:] {
 			p := i<<tagBits | slot>>addressBits
-			if count <= 0 && p != previous {
-				return p
+			if p >= end || (count <= 0 && p != previous) {
+				return min(p, end)
 			}
 			key, v, _ := k.record(slot)
 			visit(key, v)
 			previous, count = p, count-1
 		}
 	}
-	return 0
+	return end
 }
 
 // freeze returns a read-only view that later changes do not affect. It copies only the index.
