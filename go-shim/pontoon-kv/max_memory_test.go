@@ -108,7 +108,7 @@ func TestOnlyTheLeadersMemoryLimitCounts(t *testing.T) {
 			c.session(c.Leader()).expect("SET a 1", want)
 			s.expect("SET a 1", "-CLUSTERDOWN no leader is known") // in place of MOVED, as the members have no addresses
 			if !isShared {
-				s.expect("GET a", "$1 1")
+				c.session(first).expect("GET a", "$1 1")
 			}
 		})
 	}

@@ -124,9 +124,13 @@ func (c simulated) checkPipelineTimeout(id uint64, pipeline string) {
 	for range strings.Count(pipeline, "*") {
 		replies.Scan()
 	}
-	// A write on the leader first waits until that server steps down.
-	if took := time.Since(began); took < timeout || took >= 2*timeout || !strings.HasPrefix(replies.Text(), "-CLUSTERDOWN") {
+	// A write on the leader first waits until that server steps down. No read waits behind a rejected write.
+	took, hasWrites := time.Since(began), strings.Contains(pipeline, "SET")
+	if isEarly := took < timeout && !hasWrites; isEarly || took >= 2*timeout || !strings.HasPrefix(replies.Text(), "-CLUSTERDOWN") {
 		c.Fatalf("the last reply is %q after %v", replies.Text(), took)
+	}
+	if hasWrites {
+		time.Sleep(timeout) // lowers the fence, in virtual time
 	}
 	time.AfterFunc(time.Second, func() { c.Network.Isolate(id, false) })
 	if _, err := redis.NewConn(socket, 0, 0).Do("GET", "k"); err != nil {
