@@ -41,6 +41,7 @@ type member struct {
 	exited      chan struct{} // closed when the process has exited
 	client      client
 	isFrozen    bool
+	syncs       syncDelay // only if the shape delays them
 }
 
 func (m *member) dataDir() string    { return filepath.Join(m.dir, "data") }
@@ -121,13 +122,22 @@ func (c *cluster) start(m *member) error {
 	defer output.Close()
 	process, exited := exec.Command(c.program, c.args(c, m)...), make(chan struct{})
 	process.Stdout, process.Stderr, process.SysProcAttr = output, output, processAttributes()
-	if err := process.Start(); err != nil {
-		return err
-	}
+	started := make(chan error)
 	go func() {
+		var err error
+		if c.delaysSyncs {
+			err = m.syncs.intercept()
+		}
+		if err == nil {
+			err = process.Start()
+		}
+		started <- err
 		_ = process.Wait()
 		close(exited)
 	}()
+	if err := <-started; err != nil {
+		return err
+	}
 	m.process, m.exited = process, exited
 	m.client, err = c.dial(m.address)
 	return err

@@ -27,6 +27,9 @@ var (
 	}
 )
 
+// fastestWriteKey is a metric that no report shows.
+const fastestWriteKey = "fastest_write_ms"
+
 // insideLoad is the argument of the servers' command LOAD. servers/kv/callers.go describes it.
 type insideLoad struct {
 	Callers, PerSecond, ReadPercent, ValueBytes int
@@ -35,8 +38,9 @@ type insideLoad struct {
 
 // insideResult is the result of that command.
 type insideResult struct {
-	Calls                       int
-	Elapsed, Median, Tail, Mean time.Duration
+	Calls                             int
+	Elapsed, Median, Tail, Mean       time.Duration
+	ReadMean, WriteMean, FastestWrite time.Duration
 }
 
 func insideScenarios(o *options) []scenario {
@@ -91,20 +95,23 @@ func (l insideLoad) measure(ctx context.Context, c *cluster) (metrics, error) {
 		benchreport.MedianLatency.Key: result.Median.Seconds() * 1e3,
 		benchreport.TailLatency.Key:   result.Tail.Seconds() * 1e3,
 		meanLatency.Key:               result.Mean.Seconds() * 1e3,
+		readLatency.Key:               result.ReadMean.Seconds() * 1e3,
+		writeLatency.Key:              result.WriteMean.Seconds() * 1e3,
+		fastestWriteKey:               result.FastestWrite.Seconds() * 1e3,
 		benchreport.CPU.Key:           cpu * 1e6 / calls,
 	}
 	maps.Copy(m, c.eventsSince(before, calls))
 	return m, nil
 }
 
-func (l insideLoad) run(leader *member) (result insideResult, err error) {
+func (l insideLoad) run(m *member) (result insideResult, err error) {
 	request, err := json.Marshal(l)
 	if err != nil {
 		return result, err
 	}
-	reply, err := redis.Bytes(leader.client.(*minimalClient).do(time.Now().Add(l.Duration+operationTimeout), "LOAD", request))
+	reply, err := redis.Bytes(m.client.(*minimalClient).do(time.Now().Add(l.Duration+operationTimeout), "LOAD", request))
 	if err != nil {
-		return result, fmt.Errorf("the load inside the leader: %w", err)
+		return result, fmt.Errorf("the load inside server %d: %w", m.id, err)
 	}
 	err = json.Unmarshal(reply, &result)
 	return result, err

@@ -77,7 +77,8 @@ func plan(o *options) ([]*system, []scenario, error) {
 	var scenarios []scenario
 	var names []string
 	for _, sc := range allScenarios(o) {
-		if !slices.ContainsFunc(systems, func(s *system) bool { return s.supports(sc) }) {
+		isPossible := !sc.delaysSyncs || runtime.GOOS == "linux"
+		if !isPossible || !slices.ContainsFunc(systems, func(s *system) bool { return s.supports(sc) }) {
 			continue
 		}
 		sc.rows = slices.DeleteFunc(sc.rows, func(r row) bool {

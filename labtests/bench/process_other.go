@@ -2,7 +2,10 @@
 
 package main
 
-import "syscall"
+import (
+	"errors"
+	"syscall"
+)
 
 func processAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
@@ -14,3 +17,5 @@ func watchOthers() func() float64 { return func() float64 { return 0 } }
 func machineEvents(string) metrics { return metrics{} }
 
 func processEvents(int) metrics { return nil }
+
+func (*syncDelay) intercept() error { return errors.New("only Linux can delay a process's syncs") }

@@ -24,8 +24,27 @@ type load struct {
 
 // loadResult describes the calls of a load.
 type loadResult struct {
-	Calls                       int
-	Elapsed, Median, Tail, Mean time.Duration // Tail is the 99th percentile
+	Calls                             int
+	Elapsed, Median, Tail, Mean       time.Duration // Tail is the 99th percentile
+	ReadMean, WriteMean, FastestWrite time.Duration // 0 without such a call
+}
+
+// latencies has the duration of each call.
+type latencies struct{ reads, writes []time.Duration }
+
+func (l *latencies) add(isRead bool, took time.Duration) {
+	if isRead {
+		l.reads = append(l.reads, took)
+	} else {
+		l.writes = append(l.writes, took)
+	}
+}
+
+func mean(durations []time.Duration) (sum time.Duration) {
+	for _, d := range durations {
+		sum += d
+	}
+	return sum / time.Duration(max(len(durations), 1))
 }
 
 // runLoad is the command LOAD. Its argument is a load, and its result a loadResult, both in JSON.
@@ -39,70 +58,79 @@ func runLoad(group Group, request []byte) ([]byte, error) {
 		run = l.runCallers
 	}
 	began := time.Now()
-	latencies, err := run(group, began.Add(l.Duration))
+	took, err := run(group, began.Add(l.Duration))
 	if err != nil {
 		return nil, err
 	}
-	result := loadResult{Calls: len(latencies), Elapsed: time.Since(began)}
-	slices.Sort(latencies)
-	result.Median, result.Tail = latencies[result.Calls/2], latencies[result.Calls*99/100]
-	for _, latency := range latencies {
-		result.Mean += latency
+	result := loadResult{Elapsed: time.Since(began), ReadMean: mean(took.reads), WriteMean: mean(took.writes)}
+	all := slices.Concat(took.reads, took.writes)
+	slices.Sort(all)
+	result.Calls, result.Mean = len(all), mean(all)
+	result.Median, result.Tail = all[len(all)/2], all[len(all)*99/100]
+	if len(took.writes) > 0 {
+		result.FastestWrite = slices.Min(took.writes)
 	}
-	result.Mean /= time.Duration(result.Calls)
 	return json.Marshal(result)
 }
 
 // call reads or writes a random key.
-func (l *load) call(group Group) error {
+func (l *load) call(group Group) (isRead bool, err error) {
 	const keyBytes, firstKey = 16, 1e15
 	if rand.IntN(100) < l.ReadPercent {
 		_, err := group.Get(strconv.AppendInt(make([]byte, 0, keyBytes), firstKey+rand.Int64N(loadKeys), 10))
-		return err
+		return true, err
 	}
 	command := make([]byte, keyBytes+1+l.ValueBytes)
 	strconv.AppendInt(command[:0], firstKey+rand.Int64N(loadKeys), 10)
-	return group.Propose(command)
+	return false, group.Propose(command)
 }
 
 // runCallers returns the latency of each call. Every caller makes at least one.
-func (l *load) runCallers(group Group, end time.Time) ([]time.Duration, error) {
+func (l *load) runCallers(group Group, end time.Time) (all latencies, failure error) {
 	var running sync.WaitGroup
-	latencies, errs := make([][]time.Duration, l.Callers), make([]error, l.Callers)
+	each, errs := make([]latencies, l.Callers), make([]error, l.Callers)
 	for i := range l.Callers {
 		running.Go(func() {
-			var own []time.Duration
-			var err error
-			for start := time.Now(); err == nil && (own == nil || start.Before(end)); {
-				err = l.call(group)
+			var own latencies
+			for start := time.Now(); ; {
+				isRead, err := l.call(group)
 				took := time.Since(start)
-				own, start = append(own, took), start.Add(took)
+				own.add(isRead, took)
+				start = start.Add(took)
+				if err != nil || !start.Before(end) {
+					each[i], errs[i] = own, err
+					return
+				}
 			}
-			latencies[i], errs[i] = own, err
 		})
 	}
 	running.Wait()
-	return slices.Concat(latencies...), cmp.Or(errs...)
+	for _, own := range each {
+		all.reads = append(all.reads, own.reads...)
+		all.writes = append(all.writes, own.writes...)
+	}
+	return all, cmp.Or(errs...)
 }
 
 // runIndependent starts each call in a new goroutine, whether the earlier ones have returned or not.
-func (l *load) runIndependent(group Group, end time.Time) (latencies []time.Duration, failure error) {
+func (l *load) runIndependent(group Group, end time.Time) (all latencies, failure error) {
 	var running sync.WaitGroup
 	var mu sync.Mutex
 	meanPause := float64(time.Second) / float64(max(l.PerSecond, 1))
 	for next := time.Now(); ; sleepExactly(time.Until(next)) {
 		began := time.Now()
 		running.Go(func() {
-			err := l.call(group)
+			isRead, err := l.call(group)
 			took := time.Since(began)
 			mu.Lock()
 			defer mu.Unlock()
-			latencies, failure = append(latencies, took), cmp.Or(failure, err)
+			all.add(isRead, took)
+			failure = cmp.Or(failure, err)
 		})
 		if next = next.Add(time.Duration(rand.ExpFloat64() * meanPause)); next.After(end) {
 			break
 		}
 	}
 	running.Wait()
-	return latencies, failure
+	return all, failure
 }
