@@ -53,9 +53,12 @@ func (s *describedStorage) saveCopy(change *Change) error {
 
 // acquire takes the storage's lock, or fails if a node runs on the storage.
 func (s *describedStorage) acquire() error {
+	if s.Lock == nil {
+		s.Lock = storageinfo.LockOf(s.Storage)
+	}
 	if !s.Lock.Acquire() {
 		return fmt.Errorf("%w: another node runs on this storage, or its last write hangs: stop it first, "+
-			"or give each node its own Memory or Disk.Group number", ErrConfig)
+			"or give each node its own Storage, such as a Memory or a Disk.Group number", ErrConfig)
 	}
 	return nil
 }

@@ -191,3 +191,21 @@ func TestStorageThatDroppedTheWholeStateDoesNotStartEmpty(t *testing.T) {
 		t.Errorf("got %v, want ErrConfig", err)
 	}
 }
+
+func TestCustomStorageOfARunningNodeRejectsOtherWriters(t *testing.T) {
+	disk := newDisk(t)
+	pointer, value := &wrapper{group: disk.Group(4), target: rebuilt}, struct{ raft.Storage }{disk.Group(5)}
+	for _, log := range []raft.Storage{pointer, value} {
+		first := mustStart(t, log)
+		_, err := newOnlyVoter(t, onlyVoter, log)
+		wantOtherNode(t, "New", err)
+		if _, err := proposeAsLeader(first, "kept"); err != nil {
+			t.Fatal(err)
+		}
+		wantOtherNode(t, "Recover", raft.Recover(onlyVoter, log))
+		first.Stop()
+		if state, err := proposeAsLeader(mustStart(t, log), ""); err != nil || !strings.Contains(state.(string), "kept") {
+			t.Errorf("after a restart: %v, %v", state, err)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package storageinfo
 
 import (
+	"reflect"
 	"sync"
 	"time"
 )
@@ -14,6 +15,41 @@ type Lock struct {
 	mu       sync.Mutex
 	isActive bool          // the holder has not stopped, or Acquire is waiting
 	finished chan struct{} // closed and cleared when the holder's last write has ended
+
+	value any // the storage, if this Lock is in valueLocks
+	users int // guarded by valueLocks
+}
+
+// valueLocks has the locks of the storages that have none of their own, for as long as they are in use.
+var valueLocks = struct {
+	sync.Mutex
+	of map[any]*Lock
+}{of: map[any]*Lock{}}
+
+// LockOf returns the Lock that all storages equal to this one share. The caller must call Acquire on it once.
+// It is nil if equality does not identify a storage: the value cannot be compared, or its type has no size.
+func LockOf(storage any) *Lock {
+	value := reflect.ValueOf(storage)
+	if target := reflect.Indirect(value); !value.Comparable() || !target.IsValid() || target.Type().Size() == 0 {
+		return nil
+	}
+	valueLocks.Lock()
+	defer valueLocks.Unlock()
+	if valueLocks.of[storage] == nil {
+		valueLocks.of[storage] = &Lock{value: storage}
+	}
+	l := valueLocks.of[storage]
+	l.users++
+	return l
+}
+
+// endUse lets the storage of LockOf be freed after its last user.
+func (l *Lock) endUse() {
+	valueLocks.Lock()
+	defer valueLocks.Unlock()
+	if l.users--; l.users == 0 {
+		delete(valueLocks.of, l.value)
+	}
 }
 
 // Acquire reports whether it has taken the lock. It waits for a holder that has stopped, and is finishing a write.
@@ -26,6 +62,7 @@ func (l *Lock) Acquire() bool {
 	l.isActive = true
 	l.mu.Unlock()
 	if wasActive {
+		l.endUse()
 		return false
 	}
 	if finished != nil {
@@ -33,6 +70,7 @@ func (l *Lock) Acquire() bool {
 		case <-finished:
 		case <-time.After(lastWriteWait):
 			l.Stop()
+			l.endUse()
 			return false
 		}
 	}
@@ -58,6 +96,7 @@ func (l *Lock) Finish() {
 		defer l.mu.Unlock()
 		close(l.finished)
 		l.finished = nil
+		l.endUse()
 	}
 }
 

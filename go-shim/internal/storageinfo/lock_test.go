@@ -26,3 +26,23 @@ func TestAcquireWaitsForALastWriteButNotForever(t *testing.T) {
 		}
 	})
 }
+
+func TestLockOfForgetsAStorageAfterItsLastUser(t *testing.T) {
+	storage := new(int)
+	first := LockOf(storage)
+	if !first.Acquire() || LockOf(storage).Acquire() {
+		t.Fatal("the lock does not have exactly one holder")
+	}
+	first.Release()
+	if len(valueLocks.of) > 0 {
+		t.Error("the storage cannot be freed")
+	}
+}
+
+func TestLockOfIsNilIfEqualityIdentifiesNoStorage(t *testing.T) {
+	for _, storage := range []any{nil, (*int)(nil), struct{}{}, &struct{}{}, map[int]int{}, struct{ inner any }{[]int{}}} {
+		if LockOf(storage) != nil {
+			t.Errorf("a %T has a lock", storage)
+		}
+	}
+}
