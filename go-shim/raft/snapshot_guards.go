@@ -14,15 +14,19 @@ var (
 	errLateRead       = errors.New("raft: Snapshot.State was read after Restore had returned")
 )
 
-// rejectEmpty makes the function that Saver.Save returned fail if it writes nothing.
-func rejectEmpty(write func(io.Writer) error) func(io.Writer) error {
+// capture calls Saver.Save, and makes the function that it returns fail if that writes nothing.
+func capture(fsm Saver) (func(io.Writer) error, error) {
+	write, err := fsm.Save()
+	if err == nil && write == nil {
+		err = errors.New("Save returned neither a function nor an error")
+	}
 	return func(w io.Writer) error {
 		state := stateWriter{to: w}
 		if err := write(&state); err != nil || state.isUsed {
 			return err
 		}
 		return errNothingWritten
-	}
+	}, err
 }
 
 // stateWriter notes whether it was given any bytes.
@@ -41,11 +45,10 @@ func (n *Node) restoreFSM(snapshot Snapshot, size uint64) error {
 	state := &stateReader{from: snapshot.State}
 	defer state.close()
 	snapshot.State = state
-	n.mayHaveState = size > 0
 	err := n.fsm.Restore(snapshot)
 	switch {
 	case err != nil && size == 0:
-		return fmt.Errorf("%w: Save wrote nothing for the initial state, so Restore must accept an empty snapshot", err)
+		return fmt.Errorf("%w: the snapshot has no bytes, so Restore must take that for an empty state", err)
 	case err == nil && size > 0 && !state.wasRead() && !n.isStopped():
 		return errNothingRead
 	}

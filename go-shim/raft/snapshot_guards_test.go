@@ -137,17 +137,15 @@ func TestSnapshotStateFailsAfterRestore(t *testing.T) {
 	})
 }
 
-func TestFSMWithoutCommandsMaySaveNothing(t *testing.T) {
+func TestSaveThatWritesNothingFailsBeforeTheFirstCommand(t *testing.T) {
 	rafttest.Run(t, 1, func(servers *rafttest.Cluster) {
 		c := onlyText{servers, servers.TempDir()}
-		for range 2 {
-			node := c.start(&text{})
-			if err := c.Leader().Read(c.Context()); err != nil {
-				c.Fatal(err)
-			}
-			if index, err := node.TakeSnapshot(c.Context()); index == 0 || err != nil {
-				c.Fatalf("index %d: %v", index, err)
-			}
+		node := c.start(&text{all: "loaded", skipsFlush: true})
+		if err := c.Leader().Read(c.Context()); err != nil {
+			c.Fatal(err)
+		}
+		if _, err := node.TakeSnapshot(c.Context()); !errors.Is(err, raft.ErrSnapshotFailed) || !strings.Contains(err.Error(), "wrote nothing") {
+			c.Errorf("got %v, want an ErrSnapshotFailed that names the cause", err)
 		}
 	})
 }

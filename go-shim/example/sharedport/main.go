@@ -29,7 +29,7 @@ type note struct{ text atomic.Value }
 
 func (n *note) String() string {
 	text, _ := n.text.Load().(string)
-	return text
+	return cmp.Or(text, "no note yet") // Save must write at least one byte
 }
 
 func (n *note) Apply(entry raft.Entry) any {
@@ -92,7 +92,7 @@ func serve(ctx context.Context, listener net.Listener, config cluster.Config) er
 	handle(mux, "PUT /note", func(r *http.Request) (string, error) {
 		text, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, 1<<20))
 		if len(text) == 0 {
-			return "", cmp.Or(err, errors.New("the note is empty")) // Save must write at least one byte
+			return "", cmp.Or(err, errors.New("the note is empty"))
 		}
 		if err == nil {
 			_, err = server.Propose(r.Context(), text)
