@@ -28,15 +28,26 @@ func Recover(dir, address string) error {
 }
 
 // Restore fills an empty or missing directory from a backup, as the only member of a new cluster at
-// the given address. Then open the servers as after Recover. Node.Backup and Node.Rescue write a backup
-// of a cluster, and raft.WriteBackup one of any other state.
+// the given address. Then open the servers as after Recover. Node.Backup and Node.Rescue write a backup.
 //
-// An invalid backup leaves the directory as it was. Delete the files of a raft.DurableFSM first.
+// An invalid backup leaves the directory as it was. Open returns raft.ErrNotEmpty until a raft.DurableFSM is empty too.
 func Restore(dir, address string, backup io.Reader) (raft.BackupInfo, error) {
 	if err := checkAddress(address); err != nil {
 		return raft.BackupInfo{}, err
 	}
 	return datadir.Dir(dir).Restore(datadir.NewID(), address, backup)
+}
+
+// Import is like Restore, but takes the state from source, an FSM with a service's existing data. It does not
+// change source. Then open every server with an empty FSM. The new cluster's entries have indexes above lastIndex,
+// which [raft.Import] describes.
+func Import(dir, address string, source raft.Saver, lastIndex uint64) error {
+	if err := checkAddress(address); err != nil {
+		return err
+	}
+	return datadir.Dir(dir).Fill(datadir.NewID(), func(config raft.Config, log raft.Storage) error {
+		return raft.Import(config, log, address, source, lastIndex)
+	})
 }
 
 // inspect describes the directory, and rejects one that belongs to another address or role. It changes no file.

@@ -11,8 +11,8 @@
 //
 //   - A server has a directory, an address and a list of peers. Every server has the same list, at
 //     every start. The list need not be complete or current.
-//   - [Server.Init] creates a cluster, once. Like a directory from [Restore] or [Recover], it does so
-//     only if every peer replies and is empty. Every server starts from that server's state.
+//   - [Server.Init] creates a cluster, once. Like a directory from [Import], [Restore] or [Recover],
+//     it does so only if every peer replies and is empty. Existing data enters only through [Import].
 //   - An empty server only waits and joins. At a member's address it waits until you [Server.Remove]
 //     that member. Joining needs a leader, so the other voters must have a majority.
 //   - A server becomes a voter, unless Config.Learner makes it a read replica.

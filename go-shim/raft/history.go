@@ -12,12 +12,13 @@ import (
 // history follows the entries of a log, in order.
 type history struct {
 	nodetypes.History
-	term uint64 // of the latest entry, even if Last leaves it out
+	term       uint64 // of the latest entry, even if Last leaves it out
+	hasCommand bool   // among the entries after the snapshot
 }
 
 // historyAfter returns the history of a log that begins after a snapshot, or at the start if index is 0.
 func historyAfter(index, term uint64) history {
-	return history{nodetypes.History{Last: nodetypes.Position{Index: index, Term: term}}, term}
+	return history{History: nodetypes.History{Last: nodetypes.Position{Index: index, Term: term}}, term: term}
 }
 
 // follow takes the next entries. A leader begins its term with a no-op, so only a recovery begins a term above 1
@@ -33,41 +34,57 @@ func (h *history) follow(entries []core.Entry) {
 			h.Last = nodetypes.Position{Index: entry.Index, Term: entry.Term}
 		}
 		h.term = entry.Term
+		h.hasCommand = h.hasCommand || isCommand
 	}
 }
 
 // InspectHistory returns the history of a stopped server's whole log, given what Inspect has returned for it.
 // It is for Pontoon's own packages, and can change in any release.
 func InspectHistory(storage Storage, info nodetypes.StorageInfo) (nodetypes.History, error) {
+	h, err := readHistory(storage, info)
+	return h.History, err
+}
+
+// hasCommand reports whether the log of server id has a command after its snapshot.
+func hasCommand(storage Storage, id uint64) (bool, error) {
+	info, err := Inspect(storage, id)
+	if err != nil {
+		return false, err
+	}
+	h, err := readHistory(storage, info)
+	return h.hasCommand, err
+}
+
+func readHistory(storage Storage, info nodetypes.StorageInfo) (history, error) {
 	described := describeStorage(storage)
 	stored, err := described.loadOutline()
 	if err != nil {
-		return nodetypes.History{}, err
+		return history{}, err
 	}
 	// Only the core can tell a command from a no-op that is stored with the identity, so it delivers the log.
 	stored.CommitIndex = info.LastIndex
 	machine, err := described.inspectionCore(info.ID, &stored)
 	if err != nil {
-		return nodetypes.History{}, err
+		return history{}, err
 	}
 	defer machine.Free()
 	h := historyAfter(stored.Snapshot.Index, stored.Snapshot.Term)
 	if err := h.noteServers(machine); err != nil {
-		return nodetypes.History{}, err
+		return history{}, err
 	}
 	for delivered := stored.Snapshot.Index; delivered < info.LastIndex; {
 		entries, err := described.nextEntries(machine)
 		if err != nil {
-			return nodetypes.History{}, fmt.Errorf("raft: reading the log after entry %d: %w", delivered, err)
+			return history{}, fmt.Errorf("raft: reading the log after entry %d: %w", delivered, err)
 		}
 		for i := range entries {
 			if err := h.replay(machine, entries[i:i+1]); err != nil {
-				return nodetypes.History{}, err
+				return history{}, err
 			}
 			delivered = entries[i].Index
 		}
 	}
-	return h.History, nil
+	return h, nil
 }
 
 // replay is follow for one entry of a core that no node runs.

@@ -18,7 +18,7 @@ import (
 //	func (s *MyStorage) CheckFiles() error // fails if the files were deleted or truncated
 type Storage interface {
 	// Load returns the state that all calls of Save so far have produced, including the calls before
-	// a restart. It returns the zero Stored if nothing was ever saved. raft.New calls it once, except on
+	// a restart. It returns the zero Stored if nothing was ever saved. raft.New calls it, except on
 	// a storage.Group, from which the node reads entries as it needs them.
 	Load() (Stored, error)
 

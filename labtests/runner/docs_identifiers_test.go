@@ -156,7 +156,7 @@ func TestDocumentsShowTestedCode(t *testing.T) {
 			"go-shim/example/sharedport/main.go",
 		"docs/node.md":                "go-shim/example/words/readme_test.go",
 		"docs/reference/tls.md":       "go-shim/example/words/readme_test.go",
-		"docs/reference/migrating.md": "go-shim/example/words/readme_test.go",
+		"docs/reference/migrating.md": "go-shim/example/bolt/import_test.go",
 		"docs/rust.md":                "rust/core/examples/three_nodes.rs",
 	} {
 		source, excerpts := "", 0

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -49,17 +48,7 @@ func importState(t *testing.T, dir, address string, size int64) (count int) {
 			return err
 		}))
 	}
-	check(seed.db.View(func(tx *bbolt.Tx) error {
-		file, err := os.Open(seed.path)
-		check(err)
-		defer file.Close()
-		backup, writer := io.Pipe()
-		defer backup.Close()
-		info := raft.BackupInfo{Index: 1, Term: 1, StateBytes: tx.Size()}
-		go func() { writer.CloseWithError(raft.WriteBackup(writer, info, io.LimitReader(file, tx.Size()))) }()
-		_, err = cluster.Restore(dir, address, backup)
-		return err
-	}))
+	check(cluster.Import(dir, address, seed, 0))
 	return count
 }
 

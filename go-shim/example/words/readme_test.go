@@ -12,7 +12,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -71,25 +70,6 @@ func TestDocumentedCodeCommits(t *testing.T) {
 	check(authority.WriteHost(certificates, "127.0.0.1"))
 	runDocumentedServer(t, dir, certificates, address, true)
 	runDocumentedServer(t, dir, certificates, address, false)
-}
-
-// docs/reference/migrating.md shows the lines that import a database.
-func TestDocumentedImportIsAccepted(t *testing.T) {
-	check, dir, address, state, size := checker(t), t.TempDir(), "a:7001", strings.NewReader("rows"), int64(4)
-
-	backup, writer := io.Pipe()
-	defer backup.Close()
-	go func() {
-		writer.CloseWithError(raft.WriteBackup(writer, raft.BackupInfo{Index: 1, Term: 1, StateBytes: size}, state))
-	}()
-	_, err := cluster.Restore(dir, address, backup)
-
-	check(err)
-	if files, _ := filepath.Glob(filepath.Join(dir, "snapshots", "*.snapshot")); len(files) != 1 {
-		t.Fatalf("the snapshots are %q", files)
-	} else if content, err := os.ReadFile(files[0]); string(content) != "rows" {
-		t.Errorf("the snapshot has %q: %v", content, err)
-	}
 }
 
 func runDocumentedServer(t *testing.T, dir, certificates, address string, isInitCommand bool) {

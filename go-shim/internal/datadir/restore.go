@@ -15,43 +15,52 @@ import (
 
 // Restore fills an empty data directory from a backup, for server id at address. If the backup is
 // invalid or cannot be written, the directory is left as it was.
-func (d Dir) Restore(id uint64, address string, backup io.Reader) (raft.BackupInfo, error) {
+func (d Dir) Restore(id uint64, address string, backup io.Reader) (info raft.BackupInfo, err error) {
+	err = d.Fill(id, func(config raft.Config, log raft.Storage) error {
+		info, err = raft.Restore(config, log, address, backup)
+		return err
+	})
+	return info, err
+}
+
+// Fill fills an empty data directory for server id, with a function that calls raft.Restore or raft.Import.
+// If that fails, the directory is left as it was.
+func (d Dir) Fill(id uint64, seed func(raft.Config, raft.Storage) error) error {
 	dir := string(d)
 	if _, err := d.HasLog(); err != nil {
-		return raft.BackupInfo{}, err
+		return err
 	}
 	home, err := pinned.Pin(dir)
 	isNew := errors.Is(err, os.ErrNotExist)
 	if isNew {
 		if err := owner.MkdirAll(dir); err != nil {
-			return raft.BackupInfo{}, err
+			return err
 		}
 		home, _ = pinned.Pin(dir) // ReadDir reports an error
 	}
 	defer home.Close()
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return raft.BackupInfo{}, err
+		return err
 	}
 	for _, entry := range entries {
 		if entry.Name() != "lost+found" && !isAside(entry) {
-			return raft.BackupInfo{}, fmt.Errorf("%s is not empty, it has %q: restore into a new directory, "+
+			return fmt.Errorf("%s is not empty, it has %q: restore into a new directory, "+
 				"or stop its server and move its files into a new subdirectory whose name begins with %s", d, entry.Name(), asidePrefix)
 		}
 	}
 	staged := d.Staging()
 	if err := home.Change(func() error { return os.Mkdir(string(staged), 0o700) }); err != nil {
-		return raft.BackupInfo{}, err
+		return err
 	}
-	info, err := staged.stage(id, address, backup)
-	if err != nil {
+	if err := staged.stage(id, seed); err != nil {
 		err = errors.Join(err, home.Change(func() error { return os.RemoveAll(string(staged)) }))
 		if isNew {
 			home.Remove(dir)
 		}
-		return raft.BackupInfo{}, err
+		return err
 	}
-	return info, publish(string(staged), home)
+	return publish(string(staged), home)
 }
 
 // asidePrefix begins the names of the subdirectories into which an operator moves old files. The shell's * leaves them out.
@@ -62,18 +71,18 @@ func isAside(entry os.DirEntry) bool {
 }
 
 // stage writes a complete data directory.
-func (d Dir) stage(id uint64, address string, backup io.Reader) (raft.BackupInfo, error) {
+func (d Dir) stage(id uint64, seed func(raft.Config, raft.Storage) error) error {
 	p := d.Pin()
 	defer p.Close()
 	disk, err := p.OpenLog()
 	if err != nil {
-		return raft.BackupInfo{}, err
+		return err
 	}
-	info, err := raft.Restore(raft.Config{ID: id, SnapshotDir: p.Snapshots()}, disk.Group(Group), address, backup)
+	err = seed(raft.Config{ID: id, SnapshotDir: p.Snapshots()}, disk.Group(Group))
 	if err = errors.Join(err, disk.Close()); err != nil {
-		return raft.BackupInfo{}, err
+		return err
 	}
-	return info, errors.Join(p.SetID(id), owner.Inherit(string(p.Dir)))
+	return errors.Join(p.SetID(id), owner.Inherit(string(p.Dir)))
 }
 
 // publish moves the staged files into the data directory. The staging directory is durable before the
