@@ -32,6 +32,7 @@ mod malformed;
 mod member_bytes;
 mod members;
 mod mistakes;
+mod new_voters;
 mod persistence;
 mod pipeline;
 mod prevote;

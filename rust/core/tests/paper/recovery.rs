@@ -1,6 +1,6 @@
 //! Recovery from one storage, whatever its membership (rule 79).
 
-use pontoon_core::{Apply, NodeId, Payload, Refused, Standing};
+use pontoon_core::{Apply, Change, Entry, NodeId, Payload, Refused, Standing};
 
 use crate::kit::trio::Trio;
 
@@ -42,6 +42,41 @@ fn rule_79_every_storage_can_be_recovered_during_and_after_a_change() {
             trio.change(&steps);
             recovers(&mut trio, roles[survivor]);
         }
+    }
+}
+
+#[test]
+fn rule_79_a_recovery_leaves_one_member_whichever_changes_the_host_skips() {
+    use Standing::{Learner, Removed, Voter};
+    let changes = [
+        vec![(3, Removed)],
+        vec![(4, Learner)],
+        vec![(4, Removed), (5, Voter)], // if it stays joint, the changes after it are invalid
+        vec![],
+        vec![(6, Voter)],
+        vec![(1, Removed)],
+    ];
+    for skipped in 0..1_u32 << changes.len() {
+        let mut trio = Trio::stopped(0, Vec::new());
+        trio.applies = false;
+        trio.bootstrap(0, &[1, 2, 3]);
+        let stored = &mut trio.disks[0].0;
+        stored.entries.extend(changes.iter().map(|steps| Entry {
+            term: 1,
+            payload: Payload::Change(Change::new(steps.clone()).into()),
+        }));
+        trio.start(&[0]);
+        trio.raft(0).recover(0, 77).unwrap();
+        trio.work(0);
+        trio.start(&[0]);
+        let raft = trio.raft(0);
+        raft.enable_change_decisions().unwrap();
+        while raft.next_apply(usize::MAX).is_some() {
+            let position = raft.status().delivered_index.checked_sub(2);
+            raft.decide_change(0, position.is_none_or(|position| skipped >> position & 1 == 0));
+        }
+        assert_eq!(raft.members().members(), [1], "skipped: {skipped:06b}");
+        assert!(trio.elects());
     }
 }
 

@@ -16,8 +16,9 @@ use crate::stored::read_change;
 ///
 /// Set `only_caught_up` to 1 to avoid adding a voter that would delay commits. The call then fails
 /// unless each new voter is already a learner (a non-voting member) that keeps up with the log.
-/// With identities, the call also fails with BUSY if half or more of the resulting voters are down (no
-/// reply for an election timeout), have not replied to this leader, or are still catching up after they started empty.
+/// With identities, the call also fails with BUSY if a new voter has never replied to the cluster, or if half
+/// or more of the resulting voters are down (no reply for an election timeout), have not replied to this leader,
+/// or are still catching up after they started empty.
 /// Add the new servers as learners, and retry when they and the existing voters have caught up.
 ///
 /// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE, DECODE,
@@ -44,6 +45,9 @@ pub unsafe extern "C" fn pontoon_start_change(
 
 /// Like pontoon_start_change, but voters that are down count too. If half or more of the resulting
 /// voters are down, the cluster commits nothing until enough of them return.
+///
+/// Without `only_caught_up`, it also accepts a new voter that has never replied. The loss of that
+/// server's storage can then go unnoticed, and cost acknowledged writes.
 ///
 /// Errors: as for pontoon_start_change.
 #[unsafe(no_mangle)]

@@ -18,6 +18,7 @@ impl Scenario {
         self.ignore_changes(cluster, at);
         (0..cluster.servers.len()).for_each(|at| remove_voter_in_silence(cluster, at));
         (0..cluster.servers.len()).for_each(|at| remove_voter_after_election(cluster, at));
+        (0..cluster.servers.len()).for_each(|at| add_unknown_voter(cluster, at));
     }
 
     /// A server that has the cluster's ID, and no snapshot, must not start with other initial voters (rule 106).
@@ -172,6 +173,24 @@ fn remove_voter_after_election(cluster: &mut Cluster, at: usize) {
             .storage_fault(at, "is asked for a removal before the voters have replied");
         cluster.check(liveness::require(result.is_err(), || {
             format!("{} accepts a change that needs voters that have not replied", name(at))
+        }));
+    }
+}
+
+/// A leader must not make a server a voter before that server's first start (rule 110).
+fn add_unknown_voter(cluster: &mut Cluster, at: usize) {
+    let server = &cluster.servers[at];
+    let Some(raft) = server.raft.as_ref().filter(|_| server.identity.is_enabled) else {
+        return;
+    };
+    let addition = Change::new(vec![(99, Standing::Voter)]);
+    if raft.clone().force_change(0, addition.clone(), false).is_ok() {
+        let result = raft.clone().propose_change(0, addition, false);
+        cluster
+            .trace
+            .storage_fault(at, "is asked to add a voter that has never run");
+        cluster.check(IDENTITY.require(result.is_err(), || {
+            format!("{} adds a voter whose storage is not on record", name(at))
         }));
     }
 }
