@@ -5,9 +5,9 @@ use std::os::unix::fs::MetadataExt;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicI32, AtomicU64};
 use std::sync::{Arc, OnceLock};
-use std::{fs, io, iter, process};
+use std::{fs, io, iter};
 
-use forkguard::atfork::Guard;
+use pontoon_process::Process;
 
 use crate::Error;
 
@@ -17,10 +17,7 @@ use crate::Error;
 /// No method takes a lock, because a child has only the thread that forked, and another may have held it.
 #[derive(Clone, Debug)]
 pub struct Owner {
-    /// It reveals a child that was created without the C library's `fork`.
-    process_id: u32,
-    /// It reveals a child with the same process ID, in another PID namespace.
-    forks: Guard,
+    process: Arc<Process>,
     descriptors: Arc<Slots>,
 }
 
@@ -66,14 +63,13 @@ impl Owner {
     /// The calling process.
     pub(crate) fn current() -> Owner {
         Owner {
-            process_id: process::id(),
-            forks: Guard::default(),
+            process: Process::current().into(),
             descriptors: Arc::default(),
         }
     }
 
     pub(crate) fn is_current(&self) -> bool {
-        !self.forks.clone().detected_fork() && self.process_id == process::id()
+        self.process.is_current()
     }
 
     /// Checks that the calling process is the owner.

@@ -1,11 +1,23 @@
 /* A child has its parent's process ID, as in a new PID namespace. It still cannot use the store. */
 #include "child.h"
 
+#ifdef __linux__
+#include <signal.h>
+#include <sys/syscall.h>
+
+#ifndef __cplusplus
+long syscall(long number, ...); /* strict C hides it */
+#endif
+
+/* Like clone and _Fork, it runs no handler of pthread_atfork. */
+static pid_t fork_without_handlers(void) { return (pid_t)syscall(SYS_clone, (long)SIGCHLD, 0L, 0L, 0L, 0L); }
+
 /* Replaces the C library's function, because a namespace needs root. */
 #if defined(__cplusplus) && defined(__GLIBC__)
 pid_t getpid(void) noexcept { return 1; }
 #else
 pid_t getpid(void) { return 1; }
+#endif
 #endif
 
 static void child_cannot_use_the_store(void) {
@@ -21,6 +33,10 @@ static void child_cannot_use_the_store(void) {
 
 int main(void) {
     with_new_store(child_cannot_use_the_store);
+#ifdef __linux__
+    create_child = fork_without_handlers;
+    with_new_store(child_cannot_use_the_store);
+#endif
     puts("fork_with_same_id: ok");
     return 0;
 }
