@@ -13,8 +13,8 @@ use crate::{buffer, rules};
 /// What a log holds.
 pub(crate) struct Log<F> {
     pub(crate) groups: BTreeMap<u64, Group>,
-    /// In the order of the manifest.
-    pub(crate) files: Vec<F>,
+    /// In the order of the manifest, each with the offset of its last record.
+    pub(crate) files: Vec<(F, Option<u64>)>,
     /// Number of the next record.
     pub(crate) next: u64,
     /// Where in the last segment it goes.
@@ -63,7 +63,7 @@ pub(crate) fn read<F: Folder>(folder: &F, manifest: &Manifest) -> Result<Log<F::
         let file = read_segment(folder, segment, &mut bytes)?;
         let home = manifest.home(segment);
         log.scan(&bytes, home);
-        log.files.push(file);
+        log.files.push((file, (log.end > 0).then_some(log.last as u64)));
         // No file is reused before the first segment is released.
         let may_be_reused = manifest.segments[0].first > 1;
         let has_more = segments.peek().is_none() && log.remains_end > log.end;

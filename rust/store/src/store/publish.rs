@@ -15,7 +15,10 @@ impl<F: Folder> Store<F> {
             durable: self.next - 1,
             segments: self.segments[released..].iter().map(|segment| segment.at).collect(),
         };
+        self.listed.push(manifest.segments.clone());
+        self.listed.dedup();
         manifest.replace(&self.folder)?;
+        self.listed = vec![manifest.segments];
         self.has_unsynced_rename = true;
         self.sync_rename()
     }

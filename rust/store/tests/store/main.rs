@@ -16,6 +16,7 @@ mod identities;
 mod kit;
 mod marks;
 mod migration;
+mod overwrites;
 mod page_cache;
 mod paths;
 mod processes;
