@@ -48,6 +48,7 @@ struct Medium {
     /// The files whose deletion has reached the disk before the directory did.
     freed: BTreeSet<usize>,
     written_bytes: usize,
+    syncs: usize,
     is_cache_pinned: bool,
 }
 
@@ -163,6 +164,11 @@ impl Disk {
         self.0.borrow().written_bytes
     }
 
+    /// The number of completed syncs, of files and of the directory.
+    pub fn syncs(&self) -> usize {
+        self.0.borrow().syncs
+    }
+
     /// How many sectors have changed since they were synced.
     pub fn unsynced_sectors(&self) -> usize {
         let medium = self.0.borrow();
@@ -252,6 +258,7 @@ impl Disk {
 
 impl Medium {
     fn end_sync(&mut self) {
+        self.syncs += usize::from(self.syncing.is_some());
         match self.syncing.take() {
             Some(Syncing::File(file)) => {
                 self.files[file].sync();

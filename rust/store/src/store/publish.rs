@@ -6,18 +6,27 @@ use crate::files::Folder;
 use crate::manifest::{self, Manifest};
 
 impl<F: Folder> Store<F> {
-    /// Durably replaces the manifest by one that leaves out the first `released` segments.
-    pub(super) fn write_manifest(&mut self, released: usize) -> Result<(), Error> {
-        self.sync_rename()?;
-        let manifest = Manifest {
+    /// The manifest of the present log, without its first `released` segments.
+    pub(super) fn manifest(&self, released: usize) -> Manifest {
+        Manifest {
             format: self.format,
             id: self.id,
             durable: self.next - 1,
             segments: self.segments[released..].iter().map(|segment| segment.at).collect(),
-        };
+        }
+    }
+
+    /// Durably replaces the manifest by one that leaves out the first `released` segments.
+    pub(super) fn write_manifest(&mut self, released: usize) -> Result<(), Error> {
+        self.sync_rename()?;
+        let manifest = self.manifest(released);
+        let is_drafted = self.draft.take().as_ref() == Some(&manifest) && manifest.matches_draft(&self.folder);
+        if !is_drafted {
+            manifest.write_draft(&self.folder)?;
+        }
         self.listed.push(manifest.segments.clone());
         self.listed.dedup();
-        manifest.replace(&self.folder)?;
+        manifest::rename_draft(&self.folder)?;
         self.listed = vec![manifest.segments];
         self.has_unsynced_rename = true;
         self.sync_rename()

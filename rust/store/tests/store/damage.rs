@@ -29,7 +29,8 @@ fn small_store(closed: bool) -> (Files, Model, Model) {
     if closed {
         store.close().expect("the disk works");
     }
-    let files = disk.content();
+    let mut files = disk.content();
+    files.remove("log-3"); // it is only prepared for the next segment
     assert_eq!(files.keys().collect::<Vec<_>>(), ["log-1", "log-2", "manifest"]);
     (files, model, before)
 }

@@ -21,6 +21,7 @@ mod page_cache;
 mod paths;
 mod processes;
 mod reads;
+mod rotation;
 mod shrink;
 mod truncation;
 mod volume;
