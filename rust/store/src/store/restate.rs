@@ -89,6 +89,7 @@ impl<F: Folder> Store<F> {
             return Ok(());
         }
         let written = self.write(&mut copy.batch);
+        self.is_copy_due = false;
         self.note_write(written)?;
         let groups = &mut self.locator.edit_catalog().groups;
         for id in copy.groups {
