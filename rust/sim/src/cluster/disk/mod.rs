@@ -119,9 +119,9 @@ impl Disk {
         Ok(read?.map_or(Vec::new(), |entries| entries.to_vec()))
     }
 
-    /// Whether a crash now has something to damage.
+    /// Whether a crash now interrupts something. A save that prepares a segment has synced its record already.
     pub(crate) fn is_writing(&self) -> bool {
-        self.device.unsynced_sectors() > 0
+        self.writing.is_some() || self.device.unsynced_sectors() > 0
     }
 
     /// Term and vote, and the index and term of the last entry that is not only a carrier.
@@ -167,7 +167,7 @@ impl Disk {
     pub(super) fn crash(&mut self, damage: Damage) -> Found {
         let writing = self.writing.take();
         let sectors = self.device.unsynced_sectors();
-        if sectors == 0 {
+        if sectors == 0 && writing.is_none() {
             return Found::Nothing;
         }
         self.device.cut_power(damage.fates(sectors));
