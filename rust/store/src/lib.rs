@@ -155,7 +155,7 @@
 //! # Space
 //!
 //! The last saves in a segment prepare the next one, with one further sync each. So a segment ends when less than a
-//! sixteenth of it, plus the length of its last record, is left.
+//! fourteenth of it is left, or less than the length of its last record.
 //!
 //! A segment is released when no group needs it or any earlier segment. Its file is reused, so that the
 //! file system need not allocate new blocks. A group that rarely changes could keep old segments in use

@@ -24,8 +24,8 @@ impl<F: Folder> Store<F> {
     /// this length. Only a failed sync of the directory is an error. Any other step is repeated when it is needed.
     pub(super) fn prepare_segment(&mut self, record_bytes: u64) -> Result<(), Error> {
         let room = self.segments.last().map_or(0, |last| last.at.bytes - self.end);
-        // The next record is expected to be no longer than this.
-        let margin = self.segment_bytes / 16 + record_bytes;
+        // The next record is expected to fit into this, which by default is 1 MiB of commands and their headers.
+        let margin = record_bytes.max(self.segment_bytes / 14);
         if room >= 4 * margin || record_bytes > self.segment_bytes / 4 {
             return Ok(());
         }
