@@ -25,7 +25,7 @@ $(PART_TARGETS): test-%: tools labrun $(if $(ON_C_HOST),c-host)
 	@$(if $(PARTS_IN_PARALLEL),set -o pipefail; )$(RUN_LABRUN) test -part $(PART_OF_TARGET) $(LABFLAGS)$(if $(PARTS_IN_PARALLEL), | labtests/runner/hold-titles.sh)
 
 ## Compare, serve and build
-compare: tools labrun ## compare Pontoon with etcd's, hashicorp's, TiKV's and a textbook Raft in a short run (LAB=/path/to/checkout adds its Raft; IMPL=pontoon,own; LIMIT=60s for each run)
+compare: tools labrun ## compare Pontoon with etcd's, hashicorp's and a textbook Raft in a short run (LAB=/path/to/checkout adds its Raft; IMPL=pontoon,own,tikv; LIMIT=60s for each run)
 	@$(RUN_LABRUN) compare $(ROOT_FLAG) $(call option,-lab,LAB) $(call option,-impl,IMPL) $(RUN_LIMIT) \
 	  -html $(call in_target,compare.html) -json $(call in_target,compare.json)
 

@@ -25,8 +25,9 @@ func benchPage(t *testing.T) string {
 }
 
 var benchChecks = []check{
-	{name: "plots are painted", run: plotsArePainted, breaks: [2]string{`data: section.rows.map(`, `data: [].map(`}},
+	{name: "plots are painted", run: plotsArePainted, breaks: [2]string{`data: rows.map(`, `data: [].map(`}},
 	{name: "a plot per figure", run: plotPerFigure, breaks: [2]string{`charts.push(`, `0 && charts.push(`}},
+	{name: "the answer needs no scrolling", run: answerIsInView, view: view{width: 1000, height: 700}, breaks: [2]string{`<div id="answer">`, `<div id="answer" style="margin-top: 700px">`}},
 	{name: "dark", run: isDark, view: view{dark: true}, breaks: [2]string{`prefers-color-scheme: dark`, `prefers-color-scheme: none`}},
 	{name: "fits 1000 px", run: pageFits, view: view{width: 1000, height: 700}, breaks: [2]string{`<main>`, `<main style="min-width: 1100px">`}},
 	{name: "text is only text", run: namesAreText, breaks: [2]string{`&lt;img src=x`, `<img src=x`}},
@@ -86,6 +87,11 @@ func plotsArePainted(b *tab) error {
 
 func plotPerFigure(b *tab) error {
 	return all(b.holds(`document.querySelectorAll("figure").length > 1`), b.holds(`+document.documentElement.dataset.charts === document.querySelectorAll("figure").length`))
+}
+
+func answerIsInView(b *tab) error {
+	return all(b.holds(`document.getElementById("answer").textContent.includes(" than ")`),
+		b.holds(`document.getElementById("answer").getBoundingClientRect().bottom <= innerHeight`))
 }
 
 func pageFits(b *tab) error {

@@ -45,7 +45,7 @@ func TestCompareHasRatiosForASlowRaft(t *testing.T) {
 		t.Errorf("the slow Raft has %+v", slow)
 	}
 	// The times depend on the machine, so this looks only at the form.
-	for _, want := range []string{"One client, 16 B: yours is ", "× faster, first ", " textbook ", " RPCs ", "results.json.html and "} {
+	for _, want := range []string{"One client, 16 B: yours is ", "× faster ", "against yours, first ", " textbook ", " RPCs ", "results.json.html and "} {
 		if !strings.Contains(summary, want) {
 			t.Errorf("%q is missing in: %s", want, summary)
 		}

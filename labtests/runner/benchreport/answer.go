@@ -12,8 +12,7 @@ import (
 // A duel compares the subject of a summary with another implementation, in the first metric of a row.
 type duel struct {
 	quotient
-	verdict  verdict // unlike a table's marks, it is also given for a single run
-	commands int     // if a run timed out, the number of first commands that are compared
+	verdict verdict // unlike a table's marks, it is also given for a single run
 }
 
 // duel returns the reason instead if the two cannot be compared.
@@ -24,14 +23,13 @@ func (s summary) duel(r Row, other int, f Figure) (result duel, whyNot string) {
 	if why := r.Cells[s.subject].whyNoRatio(); why != "" {
 		return duel{}, s.name(s.subject) + " " + why
 	}
-	equal, commands := r.equalWork(s.subject, other)
-	q, ok := equal.quotient(s.subject, other, f.Key)
+	q, ok := r.quotient(s.subject, other, f.Key)
 	if !ok || q.value == 0 {
 		return duel{}, "no ratio"
 	}
 	repeated := q
 	repeated.isSingle = false
-	return duel{q, repeated.verdict(f), commands}, ""
+	return duel{q, repeated.verdict(f)}, ""
 }
 
 // times returns the factor between the two values, which is at least 1.
@@ -45,16 +43,31 @@ func comparative(v verdict, f Figure) string {
 	return map[verdict]string{won: "better", lost: "worse"}[v]
 }
 
-// answer says for each workload how the subject compares with every other implementation.
-func (s summary) answer() (lines []string) {
+// answer says for each workload how the subject compares with every other implementation, and ends with advice
+// if the user's Raft is slow. Every report except Markdown has these paragraphs.
+func (s summary) answer() (paragraphs []string) {
 	name := s.name(s.subject)
 	if failure := s.Implementations[s.subject].Failure; failure != "" {
-		return []string{name + " does not build:", "  " + failure} // an editor finds the position only if it is on one line
+		return []string{name + " does not build:\n  " + failure}
 	}
 	for r, figures := range s.workloads() {
 		if len(figures) > 0 && r.Cells[s.subject].Runs > 0 {
-			lines = append(lines, wrap(fmt.Sprintf("%s: %s %s.", r.title(), name, s.answerFor(r, figures[0])))...)
+			paragraphs = append(paragraphs, fmt.Sprintf("%s: %s %s.", r.title(), name, s.answerFor(r, figures[0])))
 		}
+	}
+	if remark := s.wholeRuns.slownessRemark(s.subject); remark != "" && len(s.Yours) > 0 {
+		paragraphs = append(paragraphs, remark)
+	}
+	return paragraphs
+}
+
+// answerLines returns the answer for a terminal.
+func (s summary) answerLines() (lines []string) {
+	if s.Implementations[s.subject].Failure != "" {
+		return strings.Split(s.answer()[0], "\n") // an editor finds the position only if it is on one line
+	}
+	for _, paragraph := range s.answer() {
+		lines = append(lines, wrap(paragraph)...)
 	}
 	return lines
 }

@@ -1,7 +1,10 @@
 package benchreport
 
 import (
+	"html"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -41,11 +44,11 @@ func TestRatiosCompareEqualWork(t *testing.T) {
 			[]Run{pacedRun(0, 0, 2000, 1), pacedRun(0, 1, 2000, 1), pacedRun(1, 0, 99, 100)},
 			"seq/3: yours is 100 times slower than pontoon (one run).",
 		},
-		"both timed out":      {[]Run{pacedRun(0, 0, 1500, 1), pacedRun(1, 0, 12, 4)}, "pontoon 4.0× faster, first 10 TO"},
-		"the first timed out": {[]Run{pacedRun(0, 0, 95, 3), pacedRun(1, 0, 2000, 1)}, "pontoon 3.0× slower, first 90 TO"},
+		"both timed out":      {[]Run{pacedRun(0, 0, 1500, 1), pacedRun(1, 0, 12, 4)}, "first 10 ops/s p50 ms yours TO 250 4 pontoon 4.0× faster TO 1,000 1 "},
+		"the first timed out": {[]Run{pacedRun(0, 0, 95, 3), pacedRun(1, 0, 2000, 1)}, "first 90 ops/s p50 ms yours 1,000 1 pontoon 3.0× slower TO 333 3 "},
 		"one repeat timed out": {
 			[]Run{pacedRun(0, 0, 2000, 1), pacedRun(0, 1, 2000, 1), pacedRun(1, 0, 2000, 1), pacedRun(1, 1, 1999, 1)},
-			"pontoon tied, first 1,000 ",
+			"first 1,000 ops/s p50 ms yours TO 100 10 pontoon tied 100= 10= ",
 		},
 		"none timed out":   {[]Run{pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 2000, 2)}, "pontoon 2.0× faster 100 "},
 		"nothing finished": {[]Run{pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 0, 1)}, "seq/3: yours timed out."},
@@ -92,6 +95,51 @@ func TestRatioAcrossTwoNetworksIsMarked(t *testing.T) {
 	for _, want := range []string{"2.0 times slower than pontoon † (one run).", "2.0× faster †", "†: on another network"} {
 		if text := summaryOf(d); !strings.Contains(text, want) {
 			t.Errorf("%q is missing in: %s", want, text)
+		}
+	}
+}
+
+// slowOfThree has a user's Raft and a third one that time out after different numbers of commands.
+func slowOfThree() *Document {
+	runs := []Run{pacedRun(0, 0, 2000, 1), pacedRun(1, 0, 99, 100), pacedRun(2, 0, 1500, 4)}
+	runs[1].Values = map[string]float64{Throughput.Key: 9, MedianLatency.Key: 100, PeakMemory.Key: 12, heartbeatKey: 100}
+	d := documentOf()
+	d.Implementations = append(d.Implementations, Implementation{Name: "etcd"})
+	d.Sections = []Section{{Figures: []Figure{Throughput, PeakMemory}, Rows: []Row{NewRow("seq/3", 3, runs)}}}
+	return d
+}
+
+var markup = regexp.MustCompile(`(?s)<head>.*</head>|<[^>]*>`)
+
+// pageText returns the words of a document's page.
+func pageText(t *testing.T, d *Document) string {
+	return strings.Join(strings.Fields(html.UnescapeString(markup.ReplaceAllString(reports(t, d)["html"], " "))), " ")
+}
+
+func TestPageBeginsWithTheAnswerOfTheScreen(t *testing.T) {
+	d := slowOfThree()
+	lines := linesOf(d)
+	answer := strings.Join(strings.Fields(strings.Join(lines[:slices.Index(lines, "")], " ")), " ")
+	if !strings.Contains(answer, "yours is 25 to 100 times slower") || !strings.Contains(answer, "waits for a timer") {
+		t.Fatalf("the screen says: %s", answer)
+	}
+	if page := pageText(t, d); !strings.HasPrefix(page, "Rafts compared "+answer+" Details ") {
+		t.Errorf("the page does not begin with %q: %s", answer, page)
+	}
+	if d.Implementations[1].Name == YourName || d.Sections[0].Rows[0].Cells[1].Values[Throughput.Key] != 9 {
+		t.Errorf("the reports have changed the document: %+v", d)
+	}
+}
+
+func TestRatiosFollowFromTheValuesBesideThem(t *testing.T) {
+	d := slowOfThree()
+	for report, want := range map[string]string{
+		summaryOf(d):          "against yours, first 90 ops/s yours TO 10 pontoon 100× faster 1,000 etcd 25× faster TO 250 ",
+		pageText(t, d):        "yours pontoon etcd seq/3, first 90 TO 10 1,000 100.00× TO 250 25.00×",
+		reports(t, d)["text"]: "seq/3, first 90 pontoon 1 1,000 100.00× /home/me/6.5840 1 TO 10 etcd 1 TO 250 25.00× ",
+	} {
+		if !strings.Contains(report, want) || strings.Contains(report, "MB") {
+			t.Errorf("want %q, and no column for memory, in: %s", want, report)
 		}
 	}
 }

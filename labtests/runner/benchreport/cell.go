@@ -37,6 +37,8 @@ type Cell struct {
 	// Prefixes are samples of the first commands of the runs, by their number. A row has them only if
 	// a run timed out: there is one number for each implementation that did not finish.
 	Prefixes map[int]map[string][]float64 `json:"prefixes,omitempty"`
+
+	isPrefix bool // Values and Samples are of one of the Prefixes
 }
 
 // NewRow reduces the runs of a row to a cell for each implementation.
@@ -156,5 +158,5 @@ func (c Cell) whyNoRatio() string {
 	}
 }
 
-// decides reports whether the cell's values can support a verdict.
-func (c Cell) decides() bool { return c.Runs > 1 && c.Passed == c.Runs && !c.partial() }
+// hasOtherWork reports whether the cell's values cover fewer commands than the row's.
+func (c Cell) hasOtherWork() bool { return c.partial() && !c.isPrefix }

@@ -70,6 +70,8 @@ type Row struct {
 	Name  string `json:"name"`
 	Title string `json:"title,omitempty"` // the workload in a few words
 	Cells []Cell `json:"cells"`           // one for each implementation
+
+	commands int // if not 0, the values are of only that many first commands; see onEqualWork
 }
 
 const (

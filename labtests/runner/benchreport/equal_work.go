@@ -6,7 +6,7 @@ import (
 )
 
 // A longer log costs more, so the values of a run that timed out cannot be divided by those of a whole run.
-// The functions of this file compare the first commands of both instead.
+// The functions of this file compare the first commands of all runs instead.
 
 // addPrefixes gives each cell the prefixes at which it can be compared with a cell that timed out.
 // The runs are in the order of their repeats.
@@ -47,26 +47,57 @@ func commonPrefixes(runs []Run) map[int]map[string][]float64 {
 	return common
 }
 
-// equalWork returns a row in which cells a and b cover the same commands, and the number of these.
-// It returns r and 0 if neither has timed out, or if they have no prefix in common.
-func (r Row) equalWork(a, b int) (equal Row, commands int) {
-	if !r.Cells[a].partial() && !r.Cells[b].partial() {
-		return r, 0
+// onEqualWork returns a copy of the document in which the cells of each row cover the same commands.
+func (d *Document) onEqualWork() *Document {
+	equal := *d
+	equal.Sections = slices.Clone(d.Sections)
+	for i, s := range d.Sections {
+		equal.Sections[i].Rows = nil
+		for _, r := range s.Rows {
+			equal.Sections[i].Rows = append(equal.Sections[i].Rows, r.onEqualWork())
+		}
 	}
-	for n := range r.Cells[a].Prefixes {
-		if r.Cells[b].Prefixes[n] != nil {
+	return &equal
+}
+
+// onEqualWork returns the row with the values of the first commands, if a run has timed out.
+// A cell that cannot be compared stays as it is.
+func (r Row) onEqualWork() Row {
+	if r.commands = r.commonCommands(); r.commands == 0 {
+		return r
+	}
+	r.Cells = slices.Clone(r.Cells)
+	for i, c := range r.Cells {
+		if c.whyNoRatio() != "" {
+			continue
+		}
+		c.Samples = maps.Clone(c.Prefixes[r.commands])
+		maps.DeleteFunc(c.Samples, func(_ string, values []float64) bool { return len(values) == 0 }) // in an edited file
+		c.Values, c.Ratios, c.isPrefix = medians(c.Samples), nil, true
+		r.Cells[i] = c
+	}
+	return r
+}
+
+// commonCommands returns the length of the longest prefix that all comparable cells have.
+// It returns 0 if there is none, or if the whole runs can be compared.
+func (r Row) commonCommands() (commands int) {
+	cells := slices.DeleteFunc(slices.Clone(r.Cells), func(c Cell) bool { return c.whyNoRatio() != "" })
+	if len(cells) < 2 || !slices.ContainsFunc(cells, Cell.partial) {
+		return 0
+	}
+	for n := range cells[0].Prefixes {
+		if !slices.ContainsFunc(cells, func(c Cell) bool { return c.Prefixes[n] == nil }) {
 			commands = max(commands, n)
 		}
 	}
-	if commands == 0 {
-		return r, 0
+	return commands
+}
+
+// withExtent adds to a label of the row how many commands its values cover, unless they cover all.
+func (r Row) withExtent(label string) string {
+	if r.commands == 0 {
+		return label
 	}
-	equal = Row{Name: r.Name, Cells: slices.Clone(r.Cells)}
-	for _, i := range []int{a, b} {
-		c := r.Cells[i]
-		samples := maps.Clone(c.Prefixes[commands])
-		maps.DeleteFunc(samples, func(_ string, values []float64) bool { return len(values) == 0 }) // in an edited file
-		equal.Cells[i] = Cell{Runs: c.Runs, Passed: c.Passed, Failure: c.Failure, Values: medians(samples), Samples: samples}
-	}
-	return equal, commands
+	return label + ", first " + number(float64(r.commands))
 }

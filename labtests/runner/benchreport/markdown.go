@@ -55,7 +55,7 @@ func (d *Document) markdownTable(w io.Writer, s Section, shown []int) {
 				line = append(line, r.Cells[i].markdown(f))
 			}
 			for _, i := range shown[1:] {
-				line = append(line, cmp.Or(d.ratio(r, shown[0], i, f.Key), "–"))
+				line = append(line, cmp.Or(d.ratio(r, shown[0], i, f.Key), noValue))
 			}
 			markdownLine(w, line)
 			name = ""

@@ -89,30 +89,3 @@ func TestBenchfmtHasEveryPassedRun(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
-
-// twoWins returns two repeats in which the first implementation has twice the throughput.
-func twoWins() (runs []Run) {
-	for repeat := range 2 {
-		for i, speed := range []float64{2, 1} {
-			runs = append(runs, Run{Implementation: i, Repeat: repeat, Values: map[string]float64{Throughput.Key: speed}})
-		}
-	}
-	return runs
-}
-
-func TestStandingsDoNotCountTheSumOfRows(t *testing.T) {
-	runs := twoWins()
-	rows := []Row{NewRow("a", 2, runs), NewRow("b", 2, runs), NewRow("sum of the tests that passed on all", 2, Sum([][]Run{runs, runs}))}
-	d := &Document{Sections: []Section{{ID: "s", Figures: []Figure{Throughput}, Rows: rows}}}
-	if got, want := d.Standings(), []Standing{{Section: "s", Figure: Throughput.Name, Won: 2}}; !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-}
-
-func TestStandingsSkipMetricsThatARowLacks(t *testing.T) {
-	runs := twoWins()
-	d := &Document{Sections: []Section{{ID: "s", Figures: []Figure{Throughput, PeakMemory}, Rows: []Row{NewRow("r", 2, runs)}}}}
-	if got, want := d.Standings(), []Standing{{Section: "s", Figure: Throughput.Name, Won: 1}}; !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-}

@@ -11,21 +11,22 @@
   function draw(canvas) {
     const section = doc.sections[canvas.dataset.section];
     const figure = section.figures[canvas.dataset.figure];
+    const rows = section.rows.filter((row) => row.cells.some((cell) => value(cell, figure.key) !== null));
     const unit = figure.unit ? " " + figure.unit : "";
     const axis = { color: style("--faint") };
     const grid = { color: style("--line") };
     // A logarithmic axis begins well below the shortest bar, or that bar has no height.
-    const values = section.rows.flatMap((row) => row.cells.map((cell) => value(cell, figure.key))).filter((v) => v > 0);
+    const values = rows.flatMap((row) => row.cells.map((cell) => value(cell, figure.key))).filter((v) => v > 0);
     const min = figure.log && values.length ? 10 ** Math.floor(Math.log10(Math.min(...values) / 1.5)) : undefined;
     charts.push(new Chart(canvas, {
       type: "bar",
       data: {
-        labels: section.rows.map((row) => row.name),
+        labels: rows.map((row) => row.name),
         datasets: doc.implementations.map((impl, i) => ({
           label: impl.name,
-          data: section.rows.map((row) => value(row.cells[i], figure.key)),
+          data: rows.map((row) => value(row.cells[i], figure.key)),
           backgroundColor: style("--c" + (i % 6)),
-        })),
+        })).filter((bars) => bars.data.some((v) => v !== null)),
       },
       options: {
         animation: false,

@@ -8,10 +8,6 @@ const same = 0.005
 // noise is the factor below which a difference is a tie.
 const noise = 1.15
 
-// verdictRule explains isTie and Cell.decides to the reader of a report.
-const verdictRule = "A ratio is a tie if its range over the repeats includes 1, or if the difference is below 15 %. " +
-	"A single run decides no verdict."
-
 // A quotient compares one metric of two cells.
 type quotient struct {
 	value    float64   // of the unrounded medians
@@ -19,15 +15,15 @@ type quotient struct {
 	isSingle bool      // a cell has only one run
 }
 
-// quotient divides cell a by cell b. It reports false if that is not possible, or if a run timed out:
-// that run did less work, so it also needed less memory and had a shorter log.
+// quotient divides cell a by cell b. It reports false if that is not possible, or if a cell has the values
+// of a run that timed out: that run did less work, so it also needed less memory and had a shorter log.
 func (r Row) quotient(a, b int, key string) (quotient, bool) {
 	above, hasA := r.Cells[a].value(key)
 	below, hasB := r.Cells[b].value(key)
 	if a == b || !hasA || !hasB || below == 0 {
 		return quotient{}, false
 	}
-	if r.Cells[a].partial() || r.Cells[b].partial() {
+	if r.Cells[a].hasOtherWork() || r.Cells[b].hasOtherWork() {
 		return quotient{}, false
 	}
 	q := quotient{value: above / below, isSingle: min(r.Cells[a].Runs, r.Cells[b].Runs) == 1}
@@ -49,7 +45,7 @@ func dividePairs(above, below []float64) []float64 {
 	return quotients
 }
 
-// A verdict says how one cell compares with another. A higher one is worse.
+// A verdict says how one cell compares with another.
 type verdict int
 
 const (

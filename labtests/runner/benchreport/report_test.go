@@ -49,23 +49,6 @@ func TestReadSaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-// Lost rows are there as plainly as won ones, and what failed has no figure.
-func TestStandings(t *testing.T) {
-	want := []Standing{
-		{Section: "tests", Figure: "time", Won: 1, Even: 1},
-		{Section: "tests", Figure: "RPCs", Even: 2},
-		{Section: "direct", Figure: "throughput", Won: 1, Lost: []string{"1 outstanding 0.49×"}, Far: 1},
-	}
-	if got := sample(t).Standings(); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-	d := sample(t)
-	d.Sections[0].Rows[0].Cells[0] = Cell{Runs: 3, Passed: 2, Values: map[string]float64{"seconds": 0.1, "rpcs": 1}}
-	if got := d.Standings()[0]; !reflect.DeepEqual(got.Lost, []string{"BasicAgree failed"}) || got.Far != 1 {
-		t.Errorf("a failed row: %+v", got)
-	}
-}
-
 func TestText(t *testing.T) {
 	var out bytes.Buffer
 	sample(t).Text(&out)
@@ -77,8 +60,7 @@ func TestText(t *testing.T) {
 		`1 outstanding +pontoon +3 +40,000\n +etcd +3 +81,000 +2\.02×`,
 		`hashicorp +3 +TO 13,000\n`,
 		`hashicorp +not run`,
-		`direct +throughput +won 1, even 0, lost 1 +1 outstanding 0\.49×`,
-		`tests +time +won 1, even 1, lost 0\n`,
+		`\n1 outstanding: pontoon is 2\.0 times worse than etcd`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("the text does not match %s", want)
@@ -115,13 +97,13 @@ func TestNotBuilt(t *testing.T) {
 			"  mine: not built: raft.go:1: undefined: <x>\n", "  Not run: mine.\n",
 			"FAILED: mine, not built: raft.go:1: undefined: <x>\n",
 			"FAILED: hashicorp, Figure8Unreliable, 2 of 3 runs: one(5216) failed to reach agreement <i>\n",
-			"TO: the limit",
+			"TO: timed out",
 		},
 		page.String(): {
 			"<strong>Not built: raft.go:1: undefined: &lt;x&gt;</strong>",
 			"<tr><th>mine</th><td>not built</td><td>raft.go:1: undefined: &lt;x&gt;</td></tr>",
 			"<tr><th>hashicorp</th><td>Figure8Unreliable, 2 of 3 runs</td><td>one(5216) failed to reach agreement &lt;i&gt;</td></tr>",
-			"TO: the limit",
+			"TO: timed out",
 		},
 	} {
 		for _, want := range wants {
@@ -133,15 +115,6 @@ func TestNotBuilt(t *testing.T) {
 	if regexp.MustCompile(`\n +mine +not run`).MatchString(out.String()) {
 		t.Error("it has rows in the tables")
 	}
-	for _, s := range d.Sections {
-		for i := range s.Rows {
-			s.Rows[i].Cells = []Cell{s.Rows[i].Cells[0], {}, {}, {}}
-		}
-	}
-	if len(d.Standings()) > 0 {
-		t.Errorf("none of the others ran, and it stands like this: %+v", d.Standings())
-	}
-	d = broken(t)
 	if d.FailedFirst() {
 		t.Error("the first one failed")
 	}
@@ -154,8 +127,8 @@ func TestNotBuilt(t *testing.T) {
 	}
 	out.Reset()
 	d.Text(&out)
-	if !d.FailedFirst() || strings.Contains(out.String(), "against the best") || len(d.Standings()) != 0 {
-		t.Errorf("the first one is not built, and stands like this: %+v\n%s", d.Standings(), out.String())
+	if !d.FailedFirst() || !strings.Contains(out.String(), "\nmine does not build:\n") || strings.Contains(out.String(), " times ") {
+		t.Errorf("the first one is not built:\n%s", out.String())
 	}
 }
 
@@ -202,7 +175,7 @@ func TestPageHasAllFigures(t *testing.T) {
 	for _, want := range []string{
 		`<td class="n ">0.50</td><td class="n "></td>`, `<td class="n ">1.30</td><td class="n ">2.60×</td>`, `<td class="n better">81,000</td><td class="n better">2.02×</td>`,
 		`<td class="n failed" title="one(5216) failed to reach agreement &lt;i&gt;">failed</td>`, `<td class="n none">not run</td>`,
-		`<td>1 outstanding 0.49×</td>`,
+		`<p>1 outstanding: pontoon is 2.0 times worse than etcd`,
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page lacks %s", want)

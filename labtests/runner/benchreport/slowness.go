@@ -72,8 +72,7 @@ func (c Cell) isMostlyIdle(freeCPUs float64) bool {
 
 // isSlower reports whether an implementation takes much longer for a command than another.
 func (r Row) isSlower(one, other int) bool {
-	equal, _ := r.equalWork(one, other)
-	ratio, ok := equal.quotient(one, other, MedianLatency.Key)
+	ratio, ok := r.onEqualWork().quotient(one, other, MedianLatency.Key)
 	return ok && ratio.value >= slowFactor
 }
 
@@ -83,7 +82,7 @@ func (d *Document) textbookRemark(r Row, yours int) string {
 	if textbook < 0 || r.Cells[textbook].whyNoRatio() != "" {
 		return ""
 	}
-	equal, commands := r.equalWork(yours, textbook)
+	equal := r.onEqualWork()
 	latency, ok := equal.Cells[textbook].value(MedianLatency.Key)
 	isFaster := func(other int) bool { return r.isSlower(yours, other) }
 	isSlow := r.Cells[yours].partial() || slices.ContainsFunc(d.references(r, yours), isFaster)
@@ -98,7 +97,7 @@ func (d *Document) textbookRemark(r Row, yours int) string {
 		ending = ", and timed out"
 	}
 	return fmt.Sprintf("For comparison, the textbook Raft, which is written in the usual student style, took %s ms for a command%s%s.",
-		rounded(latency), d.conditions(r, yours, textbook, commands), ending)
+		rounded(latency), d.conditions(r, yours, textbook, equal.commands), ending)
 }
 
 // sequentialRow returns the first row with one client in which an implementation has a value.

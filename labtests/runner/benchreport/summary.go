@@ -24,25 +24,29 @@ const (
 // YourName is what a summary calls the user's Raft, if there is only one.
 const YourName = "yours"
 
+const timeoutNote = "TO: timed out, which is not a failed test. The Rafts are then compared on their first commands."
+
 // A summary is a document from the view of one implementation, its subject: the user's Raft, or else the first.
 type summary struct {
-	*Document
-	subject int
+	*Document // on equal work, so that each ratio follows from the values beside it
+	wholeRuns *Document
+	subject   int
+}
+
+func (d *Document) summary() summary {
+	s := summary{Document: d.onEqualWork(), wholeRuns: d}
+	if len(d.Yours) > 0 {
+		s.subject = d.Yours[0]
+	}
+	return s
 }
 
 // Summary writes a report for one screen of 100 columns and 40 lines: the answer, a table for each
 // workload, and remarks. Its last line names the files with the details, and counts the remarks that did
 // not fit. Only more tables or implementations than labrun compare has by default make it longer.
 func (d *Document) Summary(w io.Writer, details Files) {
-	s := summary{Document: d}
-	if len(d.Yours) > 0 {
-		s.subject = d.Yours[0]
-	}
-	answer := s.answer()
-	if len(d.Yours) > 0 {
-		answer = append(answer, wrap(d.slownessRemark(s.subject))...)
-	}
-	blocks := slices.DeleteFunc(append([][]string{answer}, s.tables()...), func(block []string) bool { return block == nil })
+	s := d.summary()
+	blocks := slices.DeleteFunc(append([][]string{s.answerLines()}, s.tables()...), func(block []string) bool { return block == nil })
 
 	const leastRemarkLines = 4
 	used := len(slices.Concat(blocks...)) + 1 // with the last line
@@ -114,7 +118,7 @@ func (s summary) remarks() []string {
 	all := []string{fmt.Sprintf("%s marks a value that beats %s, and %s a tie. On %s: %s.",
 		betterSign, s.name(s.subject), tieSign, layout.Count(s.CPUs, "CPU"), s.runCount())}
 	if s.hasTimeout() {
-		all = append(all, "TO: timed out, which is not a failed test. Its ratios compare only the first commands of both.")
+		all = append(all, timeoutNote)
 	}
 	if s.HasSeveralNetworks() {
 		all = append(all, otherNetworkSign+": "+otherNetwork+", in another lab. A delay in one lab's labrpc or Persister distorts the ratio.")

@@ -16,6 +16,9 @@ const (
 	tieSign    = "="
 )
 
+// noValue fills a cell that has no value.
+const noValue = "–"
+
 // headings are short column headings, by the key of a metric.
 var headings = map[string]string{
 	Throughput.Key: "ops/s", MedianLatency.Key: "p50 ms", TailLatency.Key: "p99 ms",
@@ -32,18 +35,10 @@ func (s summary) tables() (all [][]string) {
 	return append(all, s.testTable())
 }
 
-// workloadTable has a line for each implementation that ran. The numbers of first commands give way to the metrics.
+// workloadTable has a line for each implementation that ran.
 func (s summary) workloadTable(r Row, figures []Figure) []string {
-	const labels = 2
-	if rows := s.workloadRows(r, figures, true); widest(tableLines(rows, labels)) <= summaryWidth {
-		return tableLines(rows, labels)
-	}
-	return narrowTable(s.workloadRows(r, figures, false), labels)
-}
-
-func (s summary) workloadRows(r Row, figures []Figure, countsCommands bool) [][]string {
 	const titleWidth = 18 // aligns the usual tables
-	head := []string{fmt.Sprintf("%-*s", titleWidth, r.title()), "against " + s.name(s.subject)}
+	head := []string{fmt.Sprintf("%-*s", titleWidth, r.title()), r.withExtent("against " + s.name(s.subject))}
 	for _, f := range figures {
 		head = append(head, cmp.Or(headings[f.Key], f.label())+" ")
 	}
@@ -52,7 +47,7 @@ func (s summary) workloadRows(r Row, figures []Figure, countsCommands bool) [][]
 		if r.Cells[i].Runs == 0 {
 			continue
 		}
-		row := []string{"  " + s.name(i), s.comparison(r, i, figures[0], countsCommands)}
+		row := []string{"  " + s.name(i), s.comparison(r, i, figures[0])}
 		for n, f := range figures {
 			text := r.Cells[i].markdown(f)
 			if n > 0 {
@@ -62,11 +57,11 @@ func (s summary) workloadRows(r Row, figures []Figure, countsCommands bool) [][]
 		}
 		rows = append(rows, row)
 	}
-	return rows
+	return narrowTable(withoutEmptyColumns(rows, 2))
 }
 
 // comparison says what another implementation is in comparison with the subject, or why there is no ratio.
-func (s summary) comparison(r Row, other int, f Figure, countsCommands bool) string {
+func (s summary) comparison(r Row, other int, f Figure) string {
 	if other == s.subject || r.Cells[s.subject].Runs == 0 {
 		return ""
 	}
@@ -79,16 +74,12 @@ func (s summary) comparison(r Row, other int, f Figure, countsCommands bool) str
 	if d.verdict == tied {
 		text = "tied"
 	}
-	if d.commands > 0 && countsCommands {
-		text += ", first " + number(float64(d.commands))
-	}
 	return s.marked(text, r, s.subject, other)
 }
 
 // mark returns the sign after an implementation's value, or a space.
 func (s summary) mark(r Row, other int, f Figure) string {
-	equal, _ := r.equalWork(s.subject, other)
-	q, ok := equal.quotient(s.subject, other, f.Key)
+	q, ok := r.quotient(s.subject, other, f.Key)
 	if !ok || !s.isSameWork(r, s.subject, other) {
 		return " "
 	}
@@ -114,7 +105,7 @@ func (s summary) testTable() []string {
 	for _, i := range ran {
 		head = append(head, s.name(i)+" ")
 	}
-	return narrowTable(append([][]string{head}, rows...), 1)
+	return narrowTable(withoutEmptyColumns(append([][]string{head}, rows...), 1))
 }
 
 func (s summary) testLines(r Row, implementations []int) (rows [][]string) {
@@ -144,6 +135,25 @@ func (s summary) testCell(r Row, i int, f Figure) string {
 	default:
 		return c.text(f)
 	}
+}
+
+// withoutEmptyColumns removes the columns that have no value below their heading. Before the call,
+// the first left columns are labels. It returns how many of these remain.
+func withoutEmptyColumns(rows [][]string, left int) (kept [][]string, labels int) {
+	kept = make([][]string, len(rows))
+	for column := range rows[0] {
+		hasValue := func(row []string) bool { return strings.Trim(row[column], " "+noValue) != "" }
+		if column > 0 && !slices.ContainsFunc(rows[1:], hasValue) {
+			continue
+		}
+		for i, row := range rows {
+			kept[i] = append(kept[i], row[column])
+		}
+		if column < left {
+			labels++
+		}
+	}
+	return kept, labels
 }
 
 // narrowTable lays out rows whose first left columns are labels. The columns that do not fit go into

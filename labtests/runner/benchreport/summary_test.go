@@ -30,27 +30,26 @@ var allMetrics = []Figure{Throughput, MedianLatency, TailLatency, CPU, RPCs, Pea
 
 func TestVerdictOnMemory(t *testing.T) {
 	for name, c := range map[string]struct {
-		values [][]float64
-		want   verdict
-		loss   string
+		first, other []float64
+		want         verdict
 	}{
-		"less in every repeat":       {[][]float64{{1, 2, 3}, {2, 3, 4}}, won, ""},
-		"range includes 1":           {[][]float64{{1, 2, 5}, {2, 4, 4}}, tied, ""},
-		"ties one, beats another":    {[][]float64{{1, 3}, {2, 2}, {9, 9}}, tied, ""},
-		"loses to two":               {[][]float64{{8, 8}, {4, 4}, {2, 2}, {9, 9}}, lost, "4.00×"},
-		"the smaller one timed out":  {[][]float64{{5, 5, 5}, {1, -1, 1}, {9, 9, 9}}, won, ""},
-		"the only other timed out":   {[][]float64{{5}, {-9}}, undecided, ""},
-		"the first timed out once":   {[][]float64{{1, 1, -1}, {9, 9, 9}}, undecided, ""},
-		"the first failed":           {[][]float64{{1, 0}, {9, 9}}, lost, "failed"},
-		"the only other failed":      {[][]float64{{9, 9}, {0, 0}}, undecided, ""},
-		"one run each":               {[][]float64{{1}, {9}}, undecided, ""},
-		"14 % more":                  {[][]float64{{114, 114}, {100, 100}}, tied, ""},
-		"15 % more":                  {[][]float64{{115, 115}, {100, 100}}, lost, "1.15×"},
-		"interrupted, and unclear":   {[][]float64{{1, 5, 1}, {4, 4}}, tied, ""},
-		"the only other did not run": {[][]float64{{9}, {}}, undecided, ""},
+		"less in every repeat":     {[]float64{1, 2, 3}, []float64{2, 3, 4}, won},
+		"range includes 1":         {[]float64{1, 2, 5}, []float64{2, 4, 4}, tied},
+		"the other timed out":      {[]float64{5, 5, 5}, []float64{1, -1, 1}, undecided},
+		"the first timed out once": {[]float64{1, 1, -1}, []float64{9, 9, 9}, undecided},
+		"the other failed":         {[]float64{9, 9}, []float64{0, 0}, undecided},
+		"one run each":             {[]float64{1}, []float64{9}, undecided},
+		"14 % more":                {[]float64{114, 114}, []float64{100, 100}, tied},
+		"15 % more":                {[]float64{115, 115}, []float64{100, 100}, lost},
+		"interrupted, and unclear": {[]float64{1, 5, 1}, []float64{4, 4}, tied},
+		"the other did not run":    {[]float64{9}, nil, undecided},
 	} {
-		if got := rowOf("r", c.values...).againstBest(PeakMemory); got.verdict != c.want || got.loss != c.loss {
-			t.Errorf("%s: got %+v, want verdict %d and loss %q", name, got, c.want, c.loss)
+		got := undecided
+		if q, ok := rowOf("r", c.first, c.other).quotient(0, 1, PeakMemory.Key); ok {
+			got = q.verdict(PeakMemory)
+		}
+		if got != c.want {
+			t.Errorf("%s: got verdict %d, want %d", name, got, c.want)
 		}
 	}
 }
@@ -144,7 +143,7 @@ func TestSummaryKeepsItsWidthAndNamesEveryResult(t *testing.T) {
 	if lines := linesOf(d); widest(lines) > 100 {
 		t.Errorf("the summary has %d columns:\n%s", widest(lines), strings.Join(lines, "\n"))
 	}
-	for _, want := range []string{" MB ", "TO: timed out", "c is left out.", "Two, RPCs 1 failed –", "FAILED: b, test/Two, 1 of 1 runs: one("} {
+	for _, want := range []string{" MB ", "TO: timed out", "c is left out.", "Two, RPCs 1 failed Two", "FAILED: b, test/Two, 1 of 1 runs: one("} {
 		if text := summaryOf(d); !strings.Contains(text, want) {
 			t.Errorf("%q is missing in: %s", want, text)
 		}
@@ -205,14 +204,16 @@ func TestSummaryExplainsTimeoutsOnceAndNamesTheLoad(t *testing.T) {
 	}
 }
 
-func TestWideTableLosesItsCountsBeforeItIsSplit(t *testing.T) {
-	slow := pacedRun(1, 0, 1500, 1e6)
-	for _, f := range allMetrics[2:] {
-		slow.Values[f.Key] = 100_000
+func TestSummaryLeavesOutColumnsWithoutValues(t *testing.T) {
+	d := documentOf()
+	d.Sections = []Section{
+		{Figures: allMetrics, Rows: []Row{NewRow("seq/3", 2, []Run{pacedRun(1, 0, 2000, 1)}), rowOf("pipe", []float64{1}, nil)}},
+		{Figures: []Figure{TestRPCs}, Rows: []Row{rowOf("test/One", nil, []float64{7})}},
 	}
-	d := documentOf(pacedRun(0, 0, 2000, 1), slow)
-	d.Sections[0].Figures = allMetrics
-	if text := summaryOf(d); strings.Contains(text, ", first") || strings.Count(text, " pontoon ") != 2 {
-		t.Error(text)
+	text := summaryOf(d)
+	for _, want := range []string{"seq/3 ops/s p50 ms RPCs yours 100 10 4 ", "The lab's tests yours One, RPCs 7 "} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q is missing in: %s", want, text)
+		}
 	}
 }

@@ -11,31 +11,35 @@ import (
 )
 
 // Text writes the tables for a terminal.
-func (d *Document) Text(w io.Writer) {
-	fmt.Fprintln(w, d.head())
-	for _, i := range d.Implementations {
+func (d *Document) Text(w io.Writer) { d.summary().text(w) }
+
+func (s summary) text(w io.Writer) {
+	fmt.Fprintln(w, s.head())
+	for _, i := range s.Implementations {
 		if i.Failure != "" {
 			fmt.Fprintf(w, "  %s: not built: %s\n", i.Name, i.Failure)
 			continue
 		}
 		fmt.Fprintf(w, "  %s: %s\n", i.Name, i.About)
 	}
-	for _, note := range d.notes() {
+	for _, note := range s.notes() {
 		fmt.Fprintln(w, note)
 	}
-	fmt.Fprintln(w, d.legend())
-	for _, s := range d.Sections {
-		fmt.Fprintf(w, "\n%s\n", s.Title)
-		for _, term := range s.Terms {
+	fmt.Fprintln(w, s.legend())
+	for _, section := range s.Sections {
+		fmt.Fprintf(w, "\n%s\n", section.Title)
+		for _, term := range section.Terms {
 			fmt.Fprintf(w, "  %s\n", term)
 		}
-		if absent := d.absent(s); len(absent) > 0 {
+		if absent := s.absent(section); len(absent) > 0 {
 			fmt.Fprintf(w, "  Not run: %s.\n", strings.Join(absent, ", "))
 		}
-		d.table(w, s)
+		s.table(w, section)
 	}
-	d.standing(w)
-	failures := d.Failures()
+	if answer := s.answerLines(); answer != nil {
+		fmt.Fprintf(w, "\n%s\n", strings.Join(answer, "\n"))
+	}
+	failures := s.Failures()
 	if len(failures) > 0 {
 		fmt.Fprintln(w, "\nWhat failed (the first failure of each row)")
 	}
@@ -45,11 +49,10 @@ func (d *Document) Text(w io.Writer) {
 }
 
 // legend says what is beside and in place of figures.
-func (d *Document) legend() string {
-	return "Values are medians of the runs. The number after a value is that value divided by the value of " + d.Implementations[0].Name +
-		", with its range over the repeats. " + verdictRule +
-		" TO: the limit on a run's time was reached; such a partial result decides no verdict. " +
-		"–: there is no value, or a run of the row failed."
+func (s summary) legend() string {
+	return "Values are medians of the runs. The number after a value is that value divided by the value of " + s.Implementations[s.subject].Name +
+		", with its range over the repeats. A ratio is a tie if that range includes 1, or if the difference is below 15 %. " +
+		timeoutNote + " " + noValue + ": there is no value, or a run of the row failed."
 }
 
 func (d *Document) head() string {
@@ -111,31 +114,32 @@ func (d *Document) absent(s Section) []string {
 }
 
 // table has a line in each row for each implementation that ran.
-func (d *Document) table(w io.Writer, s Section) {
+func (s summary) table(w io.Writer, section Section) {
 	head := []string{"", "", "runs"}
-	for _, f := range s.Figures {
+	for _, f := range section.Figures {
 		head = append(head, f.label(), "")
 	}
 	lines := [][]string{head}
-	ran := s.ran()
+	ran := section.ran()
 	if !slices.Contains(ran, true) {
 		return
 	}
-	for _, r := range s.Rows {
-		name := r.Name
+	for _, r := range section.Rows {
+		name := r.withExtent(r.Name)
 		for i, c := range r.Cells {
 			if !ran[i] {
 				continue
 			}
-			line := []string{name, d.Implementations[i].Name, c.runs()}
-			for _, f := range s.Figures {
-				line = append(line, c.text(f), d.ratio(r, i, 0, f.Key))
+			line := []string{name, s.Implementations[i].Name, c.runs()}
+			for _, f := range section.Figures {
+				line = append(line, c.text(f), s.ratio(r, i, s.subject, f.Key))
 			}
 			lines = append(lines, line)
 			name = ""
 		}
 	}
-	layout.Table(w, lines, 2)
+	lines, labels := withoutEmptyColumns(lines, 2)
+	layout.Table(w, lines, labels)
 }
 
 func (f Figure) label() string {
@@ -158,7 +162,7 @@ func (c Cell) runs() string {
 func (c Cell) text(f Figure) string {
 	v, ok := c.value(f.Key)
 	if !ok {
-		return "–"
+		return noValue
 	}
 	if c.partial() {
 		return "TO " + number(v)

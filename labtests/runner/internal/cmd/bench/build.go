@@ -69,9 +69,8 @@ type implementation struct {
 	output   string // of its failed build
 	whyMoved string // why it is measured in the bundled lab, and not in the user's checkout; empty if it is not
 
-	isUsers  bool // it is the user's Raft, and not one that labrun provides
-	implied  bool // it is the checkout's own Raft, which -impl does not name
-	deferred bool // it is compiled only when its first run is due
+	isUsers bool // it is the user's Raft, and not one that labrun provides
+	implied bool // it is the checkout's own Raft, which -impl does not name
 }
 
 // program is what a row is measured with.

@@ -49,9 +49,9 @@ implements pontoon_lab.h, or a directory:
   another Pontoon checkout, which is built from its own sources;
   a package raft, which is put into the lab;
   another lab checkout, whose Raft is measured in that checkout.
-The first is compared with the others. The command fails if the first does not
-build or fails a row; failures of the others are listed in the report. One that
-cannot run in the lab's year runs in the bundled lab. Ratios between two labs are marked.
+Your own Raft, or else the first, is compared with the others. The command fails if the
+first does not build or fails a row; failures of the others are listed in the report. One
+that cannot run in the lab's year runs in the bundled lab. Ratios between two labs are marked.
 
 `
 
@@ -63,7 +63,7 @@ type Preset struct {
 	Limit      time.Duration // of one run, without -quick
 
 	// Short is for a first impression. The report fits one screen, -lab adds that checkout's Raft,
-	// TiKV is built after all other runs, and runs that can decide nothing are not repeated.
+	// and runs that can decide nothing are not repeated.
 	Short bool
 }
 
@@ -186,9 +186,6 @@ func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 		return nil, err
 	}
 	for _, impl := range impls {
-		if impl.deferred {
-			continue
-		}
 		if err := b.buildAll(ctx, impl, rows); err != nil {
 			return nil, err
 		}

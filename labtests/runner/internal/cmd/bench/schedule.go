@@ -17,25 +17,22 @@ type turn struct {
 }
 
 // turns lists all runs. Those that a row compares follow each other, and each implementation is the
-// first of them in its turn. A deferred implementation runs after all others have finished.
+// first of them in its turn.
 func turns(impls []*implementation, sections []section, repeats int) []turn {
-	var all, postponed []turn
+	var all []turn
 	for repeat := range repeats {
 		for i := range sections {
 			for _, r := range sections[i].rows {
 				for n := range impls {
 					n = (n + repeat) % len(impls)
-					switch t := (turn{&sections[i], r, n, repeat}); {
-					case impls[n].deferred:
-						postponed = append(postponed, t)
-					case impls[n].can(r):
-						all = append(all, t)
+					if impls[n].can(r) {
+						all = append(all, turn{&sections[i], r, n, repeat})
 					}
 				}
 			}
 		}
 	}
-	return append(all, postponed...)
+	return all
 }
 
 // can reports whether a row is for the implementation.
@@ -120,16 +117,6 @@ func (b *builder) measure(
 	all := turns(impls, sections, o.repeats)
 	for n, t := range all {
 		impl := impls[t.implementation]
-		if impl.deferred { // between two runs, so that the compiler disturbs none
-			impl.deferred = false
-			fmt.Fprintf(b.log, "Only %s is left. To skip it and see the report, press Ctrl-C.\n", impl.Name)
-			if err := b.buildAll(ctx, impl, sections); err != nil {
-				return err
-			}
-			if impl.Failure == "" {
-				d.Notes = append(d.Notes, impl.Name+" came last, so its runs are not interleaved with the others'.")
-			}
-		}
 		if !impl.can(t.row) || (o.short && done.isPointless(t)) {
 			continue
 		}

@@ -7,7 +7,6 @@ import (
 
 	"pontoon.dev/labrun/benchreport"
 	"pontoon.dev/labrun/internal/labtree"
-	"pontoon.dev/labrun/internal/plugin"
 )
 
 // nestedLab returns the only checkout below a directory that is not one itself, or else the directory.
@@ -29,7 +28,7 @@ func (b *builder) selectImplementations(o *options) (impls []*implementation, no
 	for _, notice := range b.tree.UnknownArguments() {
 		notes = append(notes, notice+".")
 	}
-	for i, name := range names {
+	for _, name := range names {
 		impl, err := b.find(name)
 		if err != nil {
 			return nil, nil, err
@@ -39,7 +38,6 @@ func (b *builder) selectImplementations(o *options) (impls []*implementation, no
 			impl.Name = benchreport.YourName
 			impl.About = fmt.Sprintf("the checkout's own Raft, in %s (%s).", b.tree.Raft, b.tree.Edition())
 		}
-		impl.deferred = o.short && i > 0 && name == plugin.TiKV // its first build takes minutes
 		if impl.implied && !impl.tree.Written() {
 			notes = append(notes, "Your Raft is left out, because it is unfinished: like the course's skeleton, it sends no RPCs.")
 			continue

@@ -67,14 +67,14 @@ func TestSelectionInACheckout(t *testing.T) {
 	}
 }
 
-func TestDeferredBuildFollowsAllOtherRuns(t *testing.T) {
+func TestImplementationsTakeTurns(t *testing.T) {
 	built := &implementation{programs: map[program]string{labProgram: "probe"}}
 	rows := []section{{rows: []row{{mode: "seq"}, {mode: "pipe"}}}}
 	var order []int
-	for _, turn := range turns([]*implementation{built, {deferred: true}, built}, rows, 2) {
+	for _, turn := range turns([]*implementation{built, {}, built}, rows, 2) {
 		order = append(order, turn.implementation)
 	}
-	if want := []int{0, 2, 0, 2, 2, 0, 2, 0, 1, 1, 1, 1}; !slices.Equal(order, want) {
+	if want := []int{0, 2, 0, 2, 2, 0, 2, 0}; !slices.Equal(order, want) {
 		t.Errorf("got %v, want %v", order, want)
 	}
 }
