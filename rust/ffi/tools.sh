@@ -7,12 +7,23 @@ command -v "$go" >/dev/null || { echo "Go is missing: $install_go, so that go is
 . rust/ffi/platform.sh
 instead_of_musl="build a static binary on a system with glibc, which also runs on Alpine (docs/install.md)"
 
+# minor_go prints the 26 of go1.26.8, and 0 for a Go that reports no version. It prints nothing for a development version.
+minor_go() { sed -n 's/^go1\.\([0-9][0-9]*\).*/\1/p' <<<"${1:-go1.0}"; }
+
 check_go() {
-  local version minor='^go1\.([0-9]+)'
-  version=$(cd / && "$go" env GOVERSION) # no go.mod applies there, so go downloads no toolchain for one
-  if [[ ${version:-go1.0} =~ $minor ]] && [ "${BASH_REMATCH[1]}" -lt 27 ]; then
-    fail "${version:-Go} is too old: $install_go."
+  local version minor
+  # No go.mod applies in /, so go downloads no toolchain for one. Without modules, go would ignore GOTOOLCHAIN.
+  version=$(cd / && GO111MODULE=on "$go" env GOVERSION)
+  minor=$(minor_go "$version")
+  [ "${minor:-27}" -lt 27 ] || return 0
+  # The remedy is for one command, because a student's own go test should stay on the course's Go.
+  minor=$(minor_go "$(cd / && GOTOOLCHAIN=local "$go" env GOVERSION)")
+  if [ "${minor:-27}" -ge 27 ]; then
+    fail "$version is too old: put GOTOOLCHAIN=auto before this command."
+  elif [ "$minor" -ge 21 ]; then
+    fail "$version is too old: put GOTOOLCHAIN=go1.27.5 before this command, which downloads that Go and uses it only there, or $install_go."
   fi
+  fail "${version:-Go} is too old: $install_go."
 }
 
 check_rust() {

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"pontoon.dev/labrun/internal/gotool"
 )
 
 // fakeRust returns a setting of PATH with a Rust that can only describe itself.
@@ -50,6 +52,31 @@ func TestUnusableRustIsNamedAndDoesNotBlockInstall(t *testing.T) {
 		out, err = inRepository(env, "make", "--dry-run", "install")
 		if err != nil || strings.Contains(out, "shimlib.sh") != isUsable {
 			t.Errorf("%+v: make install: %v: %s", c, err, out)
+		}
+	}
+}
+
+// switchingGo is a go command of version $INSTALLED that follows GOTOOLCHAIN if modules are on.
+const switchingGo = `#!/bin/sh
+case $GO111MODULE,$GOTOOLCHAIN in on,go*) echo "$GOTOOLCHAIN";; *) echo "$INSTALLED";; esac
+`
+
+func TestOldGoGetsARemedyForOneCommand(t *testing.T) {
+	fake := filepath.Join(t.TempDir(), "go")
+	if err := os.WriteFile(fake, []byte(switchingGo), 0o777); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ installed, setting, message string }{
+		{"go1.22.12", "GOTOOLCHAIN=auto", "go1.22.12 is too old: put " + gotool.SelectGo + " before this command"},
+		{"go1.22.12", gotool.SelectGo, ""},
+		{"go1.27.1", "GOTOOLCHAIN=go1.26.8", "go1.26.8 is too old: put GOTOOLCHAIN=auto before this command"},
+		{"go1.20.14", "GOTOOLCHAIN=", "go1.20.14 is too old: install Go 1.27"},
+		{"", "GOTOOLCHAIN=", "Go is too old: install Go 1.27"},
+		{"devel go1.28-abc", "GOTOOLCHAIN=", ""},
+	} {
+		out, err := inRepository([]string{"GO=" + fake, "INSTALLED=" + c.installed, "GO111MODULE=off", c.setting}, "bash", "rust/ffi/tools.sh", "go")
+		if (err == nil) != (c.message == "") || !strings.Contains(out, c.message) {
+			t.Errorf("%+v: %v: %s", c, err, out)
 		}
 	}
 }

@@ -39,7 +39,7 @@ func TestFind(t *testing.T) {
 		"no go":          {map[string]string{"cc": ""}, "go is not on PATH: install", false},
 		"go fails":       {map[string]string{"go": "exit 3"}, "env failed", false},
 		"go says nought": {map[string]string{"go": "echo hello"}, "did not print valid JSON", false},
-		"too old":        {map[string]string{"go": goEnv("go1.26.8", "1", "cc"), "cc": ""}, "is go1.26.8, which is too old: install Go 1.27", false},
+		"too old":        {map[string]string{"go": goEnv("go1.26.8", "1", "cc"), "cc": ""}, "is go1.26.8, which is too old: put GOTOOLCHAIN=", false},
 		"just new":       {map[string]string{"go": goEnv("go1.27", "1", "cc"), "cc": ""}, "", true},
 		"development":    {map[string]string{"go": goEnv("devel go1.28-abc Tue", "1", "cc -m64"), "cc": ""}, "", true},
 		"no compiler":    {map[string]string{"go": goEnv("go1.27.1", "0", "gcc")}, `C compiler "gcc" is not on PATH`, true},

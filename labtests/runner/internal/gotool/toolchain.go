@@ -18,12 +18,32 @@ const (
 	Oldest = "go1.27"
 	// InstallGo is the advice for a Go that is missing or too old.
 	InstallGo = "install Go 1.27 or later from https://go.dev/dl"
+	// SelectGo is the setting that makes an older go download and run a Go that is new enough.
+	SelectGo = "GOTOOLCHAIN=go1.27.5"
 )
+
+// CanDownload reports whether a version of Go follows GOTOOLCHAIN.
+func CanDownload(goVersion string) bool {
+	release, _, _ := strings.Cut(goVersion, " ")
+	return version.Compare(release, "go1.21") >= 0
+}
+
+// remedy is the advice if the installed Go selects one that is too old. It changes no setting for
+// other commands, because the student's own go test should stay on the course's Go.
+func remedy(installed toolchain) string {
+	switch {
+	case !installed.isTooOld():
+		return "put GOTOOLCHAIN=auto before this command"
+	case CanDownload(installed.GOVERSION):
+		return "put " + SelectGo + " before this command, which downloads that Go and uses it only there, or " + InstallGo
+	}
+	return InstallGo
+}
 
 // toolchain is a go command and its settings.
 type toolchain struct {
-	path                                            string
-	GOVERSION, GOROOT, GOTOOLCHAIN, CGO_ENABLED, CC string
+	path                               string
+	GOVERSION, GOROOT, CGO_ENABLED, CC string
 }
 
 // isTooOld is false for a development version, "devel go1.28-...". Go before 1.16
@@ -49,11 +69,7 @@ func selectToolchain(dir string) (toolchain, error) {
 		return selected, err
 	}
 	if selected.isTooOld() {
-		advice := InstallGo
-		if !installed.isTooOld() {
-			advice = "set GOTOOLCHAIN=auto instead of " + selected.GOTOOLCHAIN
-		}
-		return selected, fmt.Errorf("%s is %s, which is too old: %s", path, cmp.Or(selected.GOVERSION, "older than go1.16"), advice)
+		return selected, fmt.Errorf("%s is %s, which is too old: %s", path, cmp.Or(selected.GOVERSION, "older than go1.16"), remedy(installed))
 	}
 	if selected.GOROOT == installed.GOROOT {
 		return selected, nil
@@ -69,7 +85,7 @@ func selectToolchain(dir string) (toolchain, error) {
 
 // query runs go env in dir, which may switch to another toolchain and download it.
 func query(path, dir string, settings ...string) (toolchain, error) {
-	cmd := exec.Command(path, "env", "-json", "GOVERSION", "GOROOT", "GOTOOLCHAIN", "CGO_ENABLED", "CC")
+	cmd := exec.Command(path, "env", "-json", "GOVERSION", "GOROOT", "CGO_ENABLED", "CC")
 	cmd.Dir = dir
 	cmd.Env = Environ(append([]string{"GO111MODULE=on", "GOWORK=off", "GOFLAGS=-vet=off"}, settings...)...)
 	var stderr downloadLog

@@ -14,7 +14,7 @@ version=$INSTALLED
 case $GOTOOLCHAIN in go*) version=${GOTOOLCHAIN%+*};; esac
 case $GOTOOLCHAIN in *auto) [ ! -f needs ] || read -r version <needs;; esac
 [ "$version" != go1.99.0 ] || { echo "go: download $version:" >&2; echo "toolchain not available" >&2; exit 1; }
-echo '{"GOVERSION":"'$version'","GOROOT":"/'$version'","GOTOOLCHAIN":"'$GOTOOLCHAIN'"}'`
+echo '{"GOVERSION":"'$version'","GOROOT":"/'$version'"}'`
 
 func TestToolchainSelection(t *testing.T) {
 	for _, c := range []struct {
@@ -28,9 +28,11 @@ func TestToolchainSelection(t *testing.T) {
 		{installed: "go1.27.0", setting: "auto", needs: "go1.27.1", selected: "go1.27.1"},
 		{installed: "go1.24.9", setting: "auto", needs: "go1.27.1", selected: "go1.27.1"},
 		{installed: "go1.27.1", setting: "auto", needs: "go1.99.0", fails: "go: download go1.99.0: toolchain not available"},
-		{installed: "go1.27.1", setting: "go1.26.0", fails: "set GOTOOLCHAIN=auto instead of go1.26.0"},
-		{installed: "go1.26.8", setting: "auto", fails: "is go1.26.8, which is too old: install Go 1.27"},
-		{installed: "go1.26.8", setting: "local", fails: "is go1.26.8, which is too old: install Go 1.27"},
+		{installed: "go1.27.1", setting: "go1.26.0", fails: "is go1.26.0, which is too old: put GOTOOLCHAIN=auto before this command"},
+		{installed: "go1.26.8", setting: "auto", fails: "is go1.26.8, which is too old: put GOTOOLCHAIN=go1.27.5 before this command"},
+		{installed: "go1.26.8", setting: "go1.27.5", selected: "go1.27.5"},
+		{installed: "go1.21.0", setting: "local", fails: "too old: put GOTOOLCHAIN=go1.27.5 before"},
+		{installed: "go1.20.14", fails: "is go1.20.14, which is too old: install Go 1.27"},
 		{installed: "", setting: "auto", fails: "is older than go1.16"},
 	} {
 		t.Run(c.installed+","+c.setting+","+c.needs, func(t *testing.T) {

@@ -42,7 +42,11 @@ func findGo(tree *labtree.Tree) (goCommand, error) {
 	ask.Dir, ask.Env = tree.Raft, c.env
 	out, _ := ask.Output() // gotool.Find reports a go that is missing or broken
 	if own := strings.TrimSpace(string(out)); version.IsValid(own) && version.Compare(own, gotool.Oldest) < 0 {
-		return c, fmt.Errorf("go test would use %s, which is too old: %s", own, gotool.InstallGo)
+		advice := gotool.InstallGo
+		if tree.Layout == labtree.Modules && gotool.CanDownload(own) {
+			advice += ", or put " + gotool.SelectGo + " before this command and before go test"
+		}
+		return c, fmt.Errorf("go test would use %s, which is too old: %s", own, advice)
 	}
 	var err error
 	c.path, err = gotool.Find(tree.Raft)
