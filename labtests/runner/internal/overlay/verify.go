@@ -17,10 +17,20 @@ import (
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
 
-// listed is what go list says of one package.
-type listed struct {
+// Listed is what go list says of one package.
+type Listed struct {
 	ImportPath, Dir, ForTest                     string
 	GoFiles, CgoFiles, TestGoFiles, XTestGoFiles []string
+
+	Standard  bool
+	Module    *Module           // nil without modules
+	ImportMap map[string]string // the imports whose text is not the package's ImportPath
+}
+
+// Module is what go list says of a package's module.
+type Module struct {
+	Version string
+	Replace *Module
 }
 
 // Verify asks go what it would compile, and returns the import path of the
@@ -36,7 +46,7 @@ func (o *Overlay) Verify(ctx context.Context, goPath string, env, flags []string
 			}
 		}
 	}
-	args := append([]string{"list", "-deps", "-test", "-json=ImportPath,Dir,ForTest,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles"}, flags...)
+	args := append([]string{"list", "-deps", "-test", "-json=ImportPath,Dir,ForTest,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,Standard,Module,ImportMap"}, flags...)
 	cmd := gotool.Command(ctx, o.Dir, env, goPath, args...)
 	var out, words bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &words
@@ -82,10 +92,11 @@ func (o *Overlay) missing(words string) string {
 }
 
 func (o *Overlay) check(out io.Reader) (string, error) {
-	found := map[string]listed{} // by directory
+	found := map[string]Listed{} // by directory
+	o.Listed = map[string]*Listed{}
 	imported := map[string]bool{}
 	for decoder := json.NewDecoder(out); ; {
-		var p listed
+		var p Listed
 		err := decoder.Decode(&p)
 		if err == io.EOF {
 			break
@@ -97,7 +108,7 @@ func (o *Overlay) check(out io.Reader) (string, error) {
 			p.Dir = real
 		}
 		if _, again := found[p.Dir]; !again && p.ForTest == "" && len(p.GoFiles) > 0 {
-			found[p.Dir] = p
+			found[p.Dir], o.Listed[p.ImportPath] = p, &p
 		}
 		imported[p.ImportPath] = true
 	}

@@ -39,6 +39,16 @@ type Document struct {
 	// Steps names the steps that ran, in order: the clock of the passes, and "go test".
 	Steps  []string      `json:"steps"`
 	GoTest *GoTestRecord `json:"go_test"` // null if that step did not run
+
+	OldTimers *OldTimers `json:"old_timers,omitempty"`
+}
+
+// OldTimers says that the verdict may not hold on the course's Go, whose timers keep a tick after Reset and Stop.
+type OldTimers struct {
+	Line    string `json:"line"`            // of a call in the student's code
+	Method  string `json:"method"`          // such as Timer.Reset
+	First   string `json:"first,omitempty"` // what the user must do before the command
+	Command string `json:"command"`         // runs the tests with the course's timers
 }
 
 // GoTestRecord is the result of the plain go test that follows the passes.

@@ -79,7 +79,8 @@ type Run struct {
 	Blame    string // who else than the Raft may be at fault, if it failed
 	// Fallback is why the run was in real time although the job is in virtual time.
 	Fallback  string
-	restarted time.Time // when the second attempt started, if there was one
+	restarted time.Time  // when the second attempt started, if there was one
+	discarded *Discarded // the first attempt, if the test was repeated without labrun's delays
 
 	// CheckTimedOut is true if the run passed only because its linearizability check timed out.
 	CheckTimedOut bool

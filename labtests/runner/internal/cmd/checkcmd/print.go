@@ -144,7 +144,7 @@ func (s ScheduleRecord) print(w io.Writer, haveFinding bool) {
 	}
 	if n := len(s.Unfinished); n > 0 {
 		first := s.Unfinished[0]
-		text += fmt.Sprintf(". %d did not finish; the first was %s with seed %d: %s", n, first.Scenario, first.Seed, first.Reason)
+		text += fmt.Sprintf(". %d did not finish, which may hide a finding; the first was %s with seed %d: %s", n, first.Scenario, first.Seed, first.Reason)
 	}
 	wrap(w, "", text+".")
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -49,6 +50,9 @@ type Batch struct {
 	CheckTimeouts int // runs that passed only because their linearizability check timed out
 	Violations    int // runs that passed although they broke a rule of Raft
 	Confirmations []*Confirmation
+	OldTimers     []*passes.OldTimers // for PrintTimerNotices, of the packages that have a verdict
+
+	results io.Writer
 }
 
 // Command runs the passes of labrun test, without the scenarios of labrun check. The caller runs the confirmations.
@@ -58,11 +62,20 @@ func (b *Batch) Command(ctx context.Context, args []string) error { return comma
 func CommandWith(scenarios Scenarios) func(context.Context, []string) error {
 	return func(ctx context.Context, args []string) error {
 		batch := &Batch{}
-		if err := command(ctx, args, scenarios, batch); err != nil {
-			return err
+		err := command(ctx, args, scenarios, batch)
+		if err == nil {
+			err = batch.confirmAll(ctx)
 		}
-		return batch.confirmAll(ctx)
+		if isVerdict(ctx, err) {
+			PrintTimerNotices(batch.results, batch.OldTimers...)
+		}
+		return err
 	}
+}
+
+// isVerdict reports whether the result of some tests says that they have passed or failed.
+func isVerdict(ctx context.Context, err error) bool {
+	return ctx.Err() == nil && (err == nil || errors.Is(err, cli.ErrFailed) || errors.As(err, new(*exec.ExitError)))
 }
 
 func command(ctx context.Context, args []string, scenarios Scenarios, batch *Batch) error {
@@ -71,7 +84,7 @@ func command(ctx context.Context, args []string, scenarios Scenarios, batch *Bat
 		return err
 	}
 	o.scenarios = scenarios
-	o.batch = batch
+	o.batch, batch.results = batch, o.results()
 	root, err := checkout.Files(o.root)
 	if err != nil {
 		return err
@@ -93,8 +106,7 @@ func command(ctx context.Context, args []string, scenarios Scenarios, batch *Bat
 				continue // another package of the part may have some
 			}
 		}
-		var exit *exec.ExitError
-		if ctx.Err() != nil || err != nil && !errors.Is(err, cli.ErrFailed) && !errors.As(err, &exit) {
+		if !isVerdict(ctx, err) {
 			return err
 		}
 		if failed = cmp.Or(failed, err); failed != nil && o.failFast {
@@ -118,6 +130,7 @@ func (o *options) runPackage(ctx context.Context, root string, tree *labtree.Tre
 	}
 	o = &own
 	o.documented = new(bool)
+	o.timers = &timerSearch{tree: tree}
 	if err := o.prepare(tree); err != nil {
 		return err
 	}
@@ -136,6 +149,9 @@ func (o *options) runPackage(ctx context.Context, root string, tree *labtree.Tre
 		err = s.runServers(ctx, root, tree)
 	default:
 		err = s.runTests(ctx, root, tree)
+	}
+	if isVerdict(ctx, err) {
+		o.batch.OldTimers = append(o.batch.OldTimers, o.timers.found)
 	}
 	if ctx.Err() != nil && !*s.documented {
 		if err := s.documentNoRuns(ctx, tree); err != nil {

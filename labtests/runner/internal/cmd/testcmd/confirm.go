@@ -32,6 +32,8 @@ type Confirmation struct {
 	patience time.Duration    // see passes.Report.Patience
 	canSkip  bool             // the passes ran in virtual time, so -virtual would work
 	document *passes.Document // nil without -json
+
+	discarded []passes.Discarded
 }
 
 // testsUsersGo reports whether some of the tested Go code is the user's.
@@ -75,6 +77,7 @@ func (s *session) planConfirmation(report *passes.Report, document *passes.Docum
 	c.tests, c.document = len(s.goTestTests()), document
 	c.canSkip = !s.real
 	c.patience = report.Patience()
+	c.discarded = report.Discarded()
 	c.keepInit = c.keepInit || s.inits.areNeeded()
 	for _, row := range report.Rows() {
 		c.estimate += row.P50
@@ -134,7 +137,7 @@ func (c *Confirmation) goTest(ctx context.Context, record *passes.GoTestRecord) 
 	if err != nil {
 		return "", err
 	}
-	view := &passes.PlainView{Out: c.results(), GoRoot: gotool.Root(s.goPath), Verbose: c.verbose}
+	view := &passes.PlainView{Out: c.results(), GoRoot: gotool.Root(s.goPath), Verbose: c.verbose, Discarded: c.discarded}
 	watched, stop := view.Watch(ctx, c.patience)
 	defer stop()
 	err = s.runPlainInto(watched, view)
@@ -142,10 +145,6 @@ func (c *Confirmation) goTest(ctx context.Context, record *passes.GoTestRecord) 
 	if errors.Is(err, cli.ErrFailed) || errors.Is(err, passes.ErrHung) || errors.As(err, new(*exec.ExitError)) {
 		view.AddToLog(s.vetReport)
 		record.Log = view.Fail(err, c.newKeeper(), filepath.Base(c.tree.Dir), record.Repeat)
-		if view.Failed != nil {
-			fmt.Fprintln(c.results(), "    labrun: each test has passed in a process of its own; "+
-				"look for state that tests share, and for code that depends on timing")
-		}
 		record.Failed, err = view.Failed, cli.ErrFailed
 	}
 	if s.names != nil {

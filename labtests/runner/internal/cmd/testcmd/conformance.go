@@ -57,6 +57,7 @@ func Open(c Choice) (*Subject, error) {
 	if err == nil {
 		err = o.prepare(tree)
 	}
+	o.timers = &timerSearch{tree: tree}
 	return &Subject{Tree: tree, Impl: o.impl, Out: o.out, root: root, options: o}, err
 }
 

@@ -47,6 +47,7 @@ type options struct {
 	scenarios    Scenarios // may be nil
 	batch        *Batch
 	confirmation *Confirmation // of the current package; it joins the batch once the passes have succeeded
+	timers       *timerSearch  // of the current package
 	raftFlags    []string      // the flags that labrun check needs to find the same Raft
 
 	isPartImplied bool // part is not from the command line, but from -keep or the working directory

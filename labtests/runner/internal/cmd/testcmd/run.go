@@ -171,7 +171,7 @@ func (s *session) document(ctx context.Context, tree *labtree.Tree, report *pass
 	return report.Document(passes.Document{
 		Tool: passes.Tool{Name: "labrun", Version: cli.Version(), Go: runtime.Version()},
 		Lab:  passes.Lab{Dir: cmp.Or(tree.Origin, tree.Dir), Year: tree.Year, Package: s.pkg},
-		Impl: s.impl, Flags: s.args, Started: started, Interrupted: ctx.Err() != nil,
+		Impl: s.impl, Flags: s.args, Started: started, Interrupted: ctx.Err() != nil, OldTimers: s.timers.found,
 	})
 }
 
