@@ -57,7 +57,7 @@ func (s *session) stepBeforeCourseGo(tree *labtree.Tree) string {
 	case tree.NoGoMod:
 		return "restore go.mod"
 	case s.base.Raft.Sources() != nil:
-		return "copy your Raft to " + displayPath(tree.Raft)
+		return "copy your Raft into the directory " + displayPath(tree.Raft)
 	}
 	return ""
 }
