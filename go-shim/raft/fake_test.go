@@ -281,3 +281,10 @@ func (n *Node) with(change func()) {
 	n.mu.Unlock()
 	synctest.Wait()
 }
+
+// becomeService lets a running node on a fake send during its saves. The caller holds mu.
+func (n *Node) becomeService() {
+	n.replica.isService = true
+	n.replica.sender.wake = make(chan struct{}, 1)
+	n.spawn(n.sendDuringSaves)
+}

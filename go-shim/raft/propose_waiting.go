@@ -54,7 +54,7 @@ func (r *replica) failOrphanedProposals() {
 			isLeader:        s.Role == core.Leader,
 			isCurrentTerm:   c.Term >= s.Term,
 			isCommitted:     c.Index <= s.CommitIndex,
-			isBehindHang:    isDiskHung && c.Index > r.writer.savedTo,
+			isBehindHang:    isDiskHung && c.Index > r.state.StableIndex,
 			isBehindRestore: isBehindRestore,
 		}) == failLeadershipLost
 	})
@@ -71,7 +71,7 @@ func (r *replica) failStrandedCalls() {
 		r.failOrphanedProposals()
 	}
 	if r.disk.lost != nil && r.isDiskHung() { // the save waits for files that may never return
-		r.proposals.calls.Fail(r.disk.lost, func(c *pending.Call) bool { return c.Index > r.writer.savedTo })
+		r.proposals.calls.Fail(r.disk.lost, func(c *pending.Call) bool { return c.Index > r.state.StableIndex })
 	}
 	if r.disk.lost != nil { // the log takes no more entries
 		forwarded.FailRange(r.state.LastIndex+1, math.MaxUint64, r.disk.lost)

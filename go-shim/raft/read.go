@@ -4,34 +4,53 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"pontoon.dev/go-shim/internal/core"
 )
 
-// leaderlessRetry is the interval between ReadIndex attempts while no leader is known.
-const leaderlessRetry = 5 * time.Millisecond
+const (
+	// leaderlessRetry is the interval between ReadIndex attempts while no leader is known.
+	leaderlessRetry = 5 * time.Millisecond
+	// readsPerRoundTrip is about how many ReadIndex requests are in flight on a long link. A call waits for that
+	// fraction of a request's time, or for a millisecond, so that concurrent calls share a request.
+	readsPerRoundTrip = 16
+)
 
-// reads are the waiting Read calls. One ReadIndex request is in flight at a time, and its reply
-// serves only the calls that began before it was sent.
+// reads are the waiting Read calls. The reply to a ReadIndex request serves all calls that began before it was sent.
 type reads struct {
-	next     *readGroup    // the calls that began after the request in flight; nil if there are none
-	inFlight *readGroup    // nil if no request is in flight
-	indexed  []*readGroup  // these have their index and wait for the FSM
-	firstID  uint64        // of the first attempt of the request in flight
-	id       uint64        // of its latest attempt
-	retry    alarm         // when to repeat that request
-	pause    time.Duration // before the next attempt, if the transport reports a loss
+	next      *readGroup   // the calls that began after the latest request; nil if there are none
+	requested []*readGroup // these wait for their index, oldest first
+	indexed   []*readGroup // these have their index and wait for the FSM
+
+	id      uint64        // of the latest request
+	checkID uint64        // of the health check's request, until that has a reply; otherwise 0
+	follow  alarm         // until when the next group waits for the requests in flight
+	retry   alarm         // when to repeat those
+	pause   time.Duration // before the next attempt, if the transport reports a loss
 	// needNoRound is true if the latest request had its index immediately, as with a lease or a sole voter.
 	needNoRound bool
 }
 
-// isDue reports whether calls wait for the next round, and not for the request in flight.
-func (rs *reads) isDue() bool { return rs.next != nil && (rs.inFlight == nil || rs.inFlight.isCheck) }
+// isDue reports whether calls wait for the next round.
+func (rs *reads) isDue() bool { return rs.next != nil && (len(rs.requested) == 0 || rs.follow == 0) }
+
+func (rs *reads) isInFlight() bool { return len(rs.requested) > 0 || rs.checkID != 0 }
+
+// followAt returns when waiting calls become due, or core.NoDeadline.
+func (rs *reads) followAt() uint64 {
+	if rs.next == nil || rs.isDue() {
+		return core.NoDeadline
+	}
+	return rs.follow.at()
+}
 
 // readGroup is the Read calls that share a ReadIndex request.
 type readGroup struct {
-	index   uint64        // the FSM must have applied the log up to here
-	done    chan struct{} // closed when it has
-	waiting int           // calls that were not canceled
-	isCheck bool          // the health check made the group, and no call waits for it
+	id          uint64 // of that request
+	requestedAt time.Duration
+	index       uint64        // the FSM must have applied the log up to here
+	done        chan struct{} // closed when it has
+	waiting     int           // calls that were not canceled
 
 	isReleased bool // done is closed, and the waiting calls count as resuming
 }
@@ -99,20 +118,23 @@ func (r *replica) addRead() *readGroup {
 	}
 	group := rs.next
 	group.waiting++
-	if rs.isDue() && group.waiting == 1 {
-		if rs.needNoRound {
-			r.requestNextRead()
-		}
-		r.schedule()
+	if group.waiting > 1 {
+		return group
 	}
+	if len(rs.requested) > 0 {
+		rs.follow.fire(r.now())
+	} else if rs.needNoRound {
+		r.requestReadIndex()
+	}
+	r.schedule()
 	return group
 }
 
 // startCheckRead requests a read index for the health check, unless a request is in flight or due.
 func (r *replica) startCheckRead() {
-	if rs := &r.reads; rs.inFlight == nil && rs.next == nil && r.mayCheckRead() {
-		rs.next = &readGroup{isCheck: true}
-		r.requestNextRead()
+	if rs := &r.reads; !rs.isInFlight() && rs.next == nil && r.mayCheckRead() {
+		rs.checkID = rs.id + 1
+		r.requestReadIndex()
 	}
 }
 
@@ -122,45 +144,47 @@ func (r *replica) mayCheckRead() bool {
 	return r.state.HasLeader && r.savingFor() <= r.electionTimeout
 }
 
-// requestNextRead replaces the request in flight by one for the next group, if there is one.
-func (r *replica) requestNextRead() {
-	rs := &r.reads
-	rs.inFlight, rs.next, rs.retry, rs.firstID = rs.next, nil, 0, rs.id+1
-	if rs.inFlight != nil {
-		r.requestReadIndex()
-	}
-}
-
+// requestReadIndex requests an index for all calls that lack one.
 func (r *replica) requestReadIndex() {
-	r.reads.id++
-	now := r.now()
+	rs, now := &r.reads, r.now()
+	rs.id++
+	if group := rs.next; group != nil {
+		group.id, group.requestedAt = rs.id, r.timer.elapsed
+		rs.requested, rs.next = append(rs.requested, group), nil
+		rs.follow = alarmIn(now, (r.timer.elapsed-rs.requested[0].requestedAt)/readsPerRoundTrip)
+	}
 	r.noteReadRequest()
-	step, err := r.core.Read(now, r.reads.id)
+	step, err := r.core.Read(now, rs.id)
 	if err != nil {
 		r.fail(err)
 		return
 	}
-	r.reads.retry = alarmIn(now, r.electionTimeout/4)
+	if rs.retry == 0 {
+		rs.retry = alarmIn(now, r.electionTimeout/4)
+	}
 	r.record(step)
-	r.reads.needNoRound = r.reads.inFlight == nil
-	r.writer.isUrgent = r.writer.isUrgent || !r.reads.needNoRound
+	rs.needNoRound = !rs.isInFlight()
+	r.round.isUrgent = r.round.isUrgent || !rs.needNoRound
 }
 
 // repeatReadSoon follows the loss of a request, or a change of the leader. The first repetition is
 // immediate, and further ones back off.
 func (r *replica) repeatReadSoon() {
-	if rs := &r.reads; rs.inFlight != nil {
+	if rs := &r.reads; rs.isInFlight() {
 		rs.retry = min(rs.retry, alarmIn(milliseconds(r.timer.elapsed), rs.pause))
 		rs.pause = min(max(2*rs.pause, leaderlessRetry), r.electionTimeout/16)
 	}
 }
 
-// retryRead repeats a request that got no index, unless its result is no longer needed.
+// retryRead repeats the requests that got no index, unless their result is no longer needed.
 func (r *replica) retryRead() {
-	if group := r.reads.inFlight; group.waiting > 0 || group.isCheck && r.mayCheckRead() {
+	rs := &r.reads
+	rs.requested = slices.DeleteFunc(rs.requested, func(g *readGroup) bool { return g.waiting == 0 })
+	if !r.mayCheckRead() {
+		rs.checkID = 0
+	}
+	if rs.isInFlight() || rs.next != nil {
 		r.requestReadIndex()
-	} else {
-		r.requestNextRead()
 	}
 }
 
@@ -170,27 +194,43 @@ func (r *replica) takeReadIndexes() {
 	if err != nil {
 		return // the next input reports the failure
 	}
-	rs := &r.reads
+	rs, now := &r.reads, milliseconds(r.timer.elapsed)
 	for _, result := range results {
-		if result.HasIndex != 0 {
-			r.noteReadIndex(result.Read, result.Index)
-		}
-		switch group := rs.inFlight; {
-		case group == nil || result.Read < rs.firstID || result.Read > rs.id:
+		switch {
 		case result.HasIndex != 0:
-			if !rs.needNoRound && !group.isCheck {
-				r.round.noteEnd(r.timer.elapsed)
-			}
-			group.index, rs.pause = result.Index, 0
-			if group.waiting > 0 && group.index <= r.applier.applied {
-				group.release(&r.round)
-			} else if group.waiting > 0 {
-				rs.indexed = append(rs.indexed, group)
-			}
-			rs.inFlight, rs.retry = nil, 0
-		case !group.isCheck:
-			rs.retry = alarmIn(milliseconds(r.timer.elapsed), leaderlessRetry)
+			r.noteReadIndex(result.Read, result.Index)
+			r.setReadIndex(result.Read, result.Index)
+		case len(rs.requested) > 0 && result.Read >= rs.requested[0].id:
+			rs.retry = min(rs.retry, alarmIn(now, leaderlessRetry))
 		}
+	}
+}
+
+// setReadIndex gives the result of request id to the calls that began before that request.
+func (r *replica) setReadIndex(id, index uint64) {
+	rs := &r.reads
+	served := 0
+	for ; served < len(rs.requested) && rs.requested[served].id <= id; served++ {
+		group := rs.requested[served]
+		group.index = index
+		if group.waiting > 0 && index <= r.applier.applied {
+			group.release(&r.round)
+		} else if group.waiting > 0 {
+			rs.indexed = append(rs.indexed, group)
+		}
+	}
+	if served > 0 && !rs.needNoRound {
+		r.round.noteEnd(r.timer.elapsed)
+	}
+	rs.requested = slices.Delete(rs.requested, 0, served)
+	if id >= rs.checkID {
+		rs.checkID = 0
+	}
+	switch {
+	case !rs.isInFlight():
+		rs.retry, rs.pause = 0, 0
+	case served > 0:
+		rs.retry, rs.pause = alarmIn(milliseconds(r.timer.elapsed), r.electionTimeout/4), 0
 	}
 }
 

@@ -53,26 +53,25 @@ func (r *replica) now() uint64 {
 	return milliseconds(r.timer.elapsed)
 }
 
-// nextTick returns when the core gets its next tick. Ticks wait during a write, because they
-// produce a batch. The exception is a leader whose write has stalled: it needs them to step down.
-// A tick also waits a little for a held round, which then carries the commit index without a message of its own.
+// nextTick returns when the core gets its next tick. A leader's tick waits a little for a held round, which then
+// carries the commit index without a message of its own. The other ticks wait during a write, because they produce a batch.
 func (r *replica) nextTick() uint64 {
+	isLeader := r.state.Role == core.Leader
 	switch {
-	case !r.writer.isBusy && r.round.limit != 0 && r.state.Role == core.Leader:
+	case r.writer.isBusy && !(isLeader && r.isService):
+		return core.NoDeadline
+	case isLeader && r.round.limit != 0:
 		return sum(r.timer.deadline, milliseconds(r.grid()))
-	case !r.writer.isBusy:
+	default:
 		return r.timer.deadline
-	case r.state.Role == core.Leader:
-		return max(r.timer.deadline, milliseconds(r.writer.busySince+r.electionTimeout))
 	}
-	return core.NoDeadline
 }
 
 // arm makes the timer fire at the next deadline or earlier. Most inputs only postpone the
 // deadline, and then cost no timer operation.
 func (r *replica) arm() {
 	t := &r.timer
-	next := min(r.nextTick(), r.round.limit.at(), r.early.alarm.at(), r.early.more.at(),
+	next := min(r.nextTick(), r.round.limit.at(), r.reads.followAt(),
 		r.reads.retry.at(), r.snapshots.retry.at(), r.health.check.at(), r.health.followUp.at())
 	if next >= t.armed || r.err != nil {
 		return
@@ -112,34 +111,19 @@ func (s *settings) grid() time.Duration {
 func (n *Node) onTimer() {
 	stack.Grow()
 	n.mu.Lock()
-	requests, sender := n.replica.onTimer()
-	n.mu.Unlock()
-	if requests != nil {
-		n.guard(func() { n.send(requests, sender) }, func() {
-			n.mu.Lock()
-			defer n.mu.Unlock()
-			n.replica.finishEarly()
-		})
+	defer n.mu.Unlock()
+	if r := n.replica; r.err == nil {
+		r.timer.armed = core.NoDeadline
+		r.tick(r.now())
 	}
 }
 
-// onTimer does everything that is due. It returns the result of takeEarly.
-func (r *replica) onTimer() (requests []core.Message, sender string) {
-	if r.err != nil {
-		return nil, ""
-	}
-	r.timer.armed = core.NoDeadline
-	now := r.now()
-	requests, sender = r.takeEarly()
-	r.tick(now)
-	return requests, sender
-}
-
-// tick fires the other alarms, and gives the core its tick if that is due.
+// tick fires the alarms, and gives the core its tick if that is due.
 func (r *replica) tick(now uint64) {
 	if r.round.limit.fire(now) {
-		r.writer.isUrgent = true
+		r.round.isUrgent = true
 	}
+	r.reads.follow.fire(now)
 	if r.snapshots.endPause(now) {
 		r.checkSnapshotSoon()
 	}

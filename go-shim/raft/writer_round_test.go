@@ -217,20 +217,18 @@ func TestReadIsNotAnsweredByAnEarlierRound(t *testing.T) {
 	})
 }
 
-func TestReadsWaitForTheNextRoundUnlessTheSaveIsSlow(t *testing.T) {
+func TestReadDoesNotWaitForASave(t *testing.T) {
 	onConfirmer(t, func(c *confirmer, h *host, applied chan struct{}) {
 		close(applied)
 		saved := make(chan struct{})
 		defer close(saved)
 		h.save = func([]byte) error { <-saved; return nil }
 		c.input(func() {}) // a service would ask the core for its members at this change of role
-		c.input(func() { c.node.replica.isService = true })
+		c.input(c.node.becomeService)
 		c.node.Start(nil)
 		synctest.Wait()
 		c.read()
-		c.expect("at the start of the Save", 0, 0)
-		time.Sleep(slowSave)
-		c.expect("during a slow Save", 0, 1)
+		c.expect("at the start of the Save", 0, 1)
 	})
 }
 

@@ -16,12 +16,11 @@ type Tracker struct {
 	data      Book   // Member.Data, likewise
 	changedAt uint64 // the index of the latest of those
 	proposed  map[uint64]proposedAddress
-	updates   Book // for the next batch
+	updates   Book // for the next TakeUpdates
 
-	// version counts the changes. taken is the version in the latest batch, and published the
+	// version counts the changes. taken is the version of the latest TakeUpdates, and published the
 	// version that the transport has.
 	version, taken, published uint64
-	previewed                 uint64 // the version that the transport has, apart from its removals
 }
 
 // proposedAddress is an address in an entry that is stored and may be uncommitted. It takes effect
@@ -67,22 +66,6 @@ func (t *Tracker) TakeUpdates() Book {
 	t.updates, t.taken = nil, t.version
 	return updates
 }
-
-// Preview returns the addresses that TakeUpdates will return, without the removals, and their version. Call
-// MarkPreviewed when the transport has them.
-func (t *Tracker) Preview() (addresses Book, version uint64) {
-	if !t.AreUsable() {
-		addresses = maps.Clone(t.updates)
-		addresses.TakeEmpty()
-	}
-	return addresses, t.version
-}
-
-// MarkPreviewed notes that the transport has a result of Preview.
-func (t *Tracker) MarkPreviewed(version uint64) { t.previewed = version }
-
-// AreUsable reports whether every member's current address has been taken or previewed.
-func (t *Tracker) AreUsable() bool { return !t.HasUpdates() || t.previewed == t.version }
 
 // MarkPublished notes that the transport has the result of the latest TakeUpdates.
 func (t *Tracker) MarkPublished() { t.published = t.taken }

@@ -169,9 +169,9 @@ pub struct RequestVoteReply {
 pub struct AppendEntries {
     /// The leader's term.
     pub term: Term,
-    /// The request's sequence number, unique within the leader's term. With
-    /// [`Config::read_lease`](crate::Config::read_lease), bits 48 to 62 say for how long the leader asks
-    /// the follower to withhold its vote, so a transport must carry all 64 bits.
+    /// The request's sequence number, unique within the leader's term. Its upper bits say whether the reply
+    /// may overtake earlier ones, and with [`Config::read_lease`](crate::Config::read_lease) for how long the
+    /// leader asks the follower to withhold its vote. A transport must therefore carry all 64 bits.
     pub seq: u64,
     /// Index of the entry before `entries`.
     pub prev_log_index: Index,
@@ -190,8 +190,7 @@ pub struct AppendEntriesReply {
     pub term: Term,
     /// The term of the request.
     pub request_term: Term,
-    /// The sequence number of the request. A follower that promises less than a leader with a lease
-    /// asked for lowers bits 48 to 62.
+    /// The sequence number of the request. The follower may change its upper bits.
     pub seq: u64,
     /// Whether the follower accepted the entries.
     pub outcome: Appended,

@@ -283,7 +283,7 @@ pub(crate) struct Setup {
     pub(crate) drift_ppm: i64,
     /// Clients go on while the cluster recovers.
     pub(crate) busy_recovery: bool,
-    /// Hosts replicate while a batch is outstanding (rule 71).
+    /// Hosts send the messages that need not wait for a batch (rules 71 and 114).
     pub(crate) sends_early: bool,
     /// The limit of bytes in flight to a follower; 0 is none (rule 72).
     #[serde(default)]

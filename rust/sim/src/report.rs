@@ -140,7 +140,7 @@ fn describe_setup(setup: &Setup) -> String {
         setup.clients,
         setup.snapshot_every,
         if setup.sends_early {
-            ", leaders send during a write"
+            ", servers send during a write"
         } else {
             ""
         },

@@ -222,7 +222,7 @@ impl Flow {
 
     /// Whether the link's rate is measured. The labs' network delays messages at random whatever their
     /// size, so it has no rate to follow. The clock of a tick-driven host is too coarse.
-    pub(super) fn is_measured(&self, config: &Config) -> bool {
+    pub(crate) fn is_measured(&self, config: &Config) -> bool {
         config.profile == Profile::Service && !self.is_tick_driven
     }
 

@@ -165,11 +165,13 @@ impl Follower {
     }
 
     /// The prevLogIndex of a heartbeat to send along with `request`, if one is needed. Data that waits
-    /// behind other data may arrive too late to replace a heartbeat (rule 92).
+    /// behind other data may arrive too late to replace a heartbeat (rule 92), and the reply to any data comes
+    /// too late for a read (rule 116). A probe gets none, because the reply would end it.
     pub(crate) fn extra_heartbeat(&self, config: &Config, now_ms: u64, request: Request) -> Option<Index> {
         let Follower { progress, pace, .. } = self;
-        let may_wait = progress.inflight() > 0 && progress.flow.is_measured(config);
-        if !may_wait || !pace.lacks_heartbeat(config, now_ms) {
+        let is_overdue = progress.inflight() > 0 && pace.lacks_heartbeat(config, now_ms);
+        let is_for_read = pace.is_read_waiting && progress.is_replicating();
+        if !progress.flow.is_measured(config) || !(is_overdue || is_for_read) {
             return None;
         }
         match request {

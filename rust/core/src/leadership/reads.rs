@@ -26,6 +26,11 @@ impl Acks {
         }
     }
 
+    /// Whether the replies to all requests after `seq` count, and no others.
+    pub(crate) fn is_after(&self, seq: u64) -> bool {
+        self.after_seq == seq
+    }
+
     pub(crate) fn contains(&self, peer: NodeId) -> bool {
         self.servers.contains(&peer)
     }
@@ -71,7 +76,7 @@ impl ReadRound {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Reads {
     pub(crate) round: Option<ReadRound>,
-    /// Reads that arrived during the round. They need the next one, because its replies may
+    /// Reads that arrived after the round's first request. They need the next one, because its replies may
     /// predate them.
     pub(crate) waiting: Vec<Reader>,
     /// No other server can be elected before this time; 0 without a lease.

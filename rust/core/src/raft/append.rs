@@ -34,10 +34,14 @@ impl Raft {
         if covered <= self.commit {
             // The request has nothing new. Every later leader has this server's committed entries
             // (§5.4), so the logs agree up to the commit index and the leader may skip ahead.
-            let needs_entries = self.identity_needs_committed_entries(m.term);
-            return Appended::Success {
-                match_index: if needs_entries { covered } else { self.commit },
+            let agreed = if self.identity_needs_committed_entries(m.term) {
+                covered
+            } else if promise::may_overtake(m.seq) {
+                self.commit.min(self.log.stable()).max(covered) // or the reply would wait for the disk
+            } else {
+                self.commit
             };
+            return Appended::Success { match_index: agreed };
         }
         // The log may be compacted up to the commit index, so the comparison starts no earlier.
         let committed = self.commit.saturating_sub(m.prev_log_index) as usize;

@@ -1,18 +1,24 @@
-//! How a leader learns for how long a follower withholds its vote (rule 88).
+//! What travels in an AppendEntries' sequence number, because the messages cannot gain a field.
 //!
-//! The time travels in bits 48 to 62 of an AppendEntries' sequence number, because the messages cannot
-//! gain a field. A leader that uses leases puts its own promise there, and the follower lowers it to
-//! its promise in the reply.
-//!
-//! The 48 bits that count the requests last for eight years without a restart, at a million per second.
+//! | bits | meaning |
+//! |---|---|
+//! | 0 to 46 | They count the requests, and last for four years without a restart, at a million per second. |
+//! | 47 | [`HAS_OVERTAKEN`] |
+//! | 48 to 62 | For how long a server withholds its vote (rule 88). A leader that uses leases puts its own promise there, and the follower lowers it to its promise in the reply. |
+//! | 63 | [`MAY_OVERTAKE`] |
 
 use crate::config::{Config, Profile};
 
-const COUNTER_BITS: u32 = 48;
+/// In a heartbeat: its reply may leave before the acknowledgements of earlier requests (rule 115).
+pub(crate) const MAY_OVERTAKE: u64 = 1 << 63;
+/// In the reply to such a heartbeat: it has left during a write, so it does not show that any data is lost.
+pub(crate) const HAS_OVERTAKEN: u64 = 1 << 47;
+
+const TIME_SHIFT: u32 = 48;
 /// A time is a mantissa of this many bits, shifted left by the exponent in the five bits above it.
 /// Rounding down loses less than 0.2%.
 const MANTISSA_BITS: u32 = 10;
-const TIME_MASK: u64 = 0x7fff << COUNTER_BITS;
+const TIME_MASK: u64 = 0x7fff << TIME_SHIFT;
 
 /// For how long after a leader's request this server votes for no other server. Without `read_lease`
 /// it promises nothing, because a restart or a report about the leader frees its vote.
@@ -34,25 +40,33 @@ pub(crate) fn reply_seq(config: &Config, seq: u64) -> u64 {
     match config.profile {
         Profile::Lab => seq,
         // A longer time has a higher code.
-        Profile::Service => seq.min(request_seq(config, counter(seq))),
+        Profile::Service => seq.min(request_seq(config, seq & !TIME_MASK)),
     }
 }
 
-/// A sequence number without its time.
+/// A sequence number without its time and its flags.
 pub(crate) fn counter(seq: u64) -> u64 {
-    seq & !TIME_MASK
+    seq % HAS_OVERTAKEN
+}
+
+pub(crate) fn may_overtake(seq: u64) -> bool {
+    seq & MAY_OVERTAKE != 0
+}
+
+pub(crate) fn has_overtaken(seq: u64) -> bool {
+    seq & HAS_OVERTAKEN != 0
 }
 
 /// The time in a sequence number.
 pub(crate) fn time_ms(seq: u64) -> u64 {
-    let code = (seq & TIME_MASK) >> COUNTER_BITS;
+    let code = (seq & TIME_MASK) >> TIME_SHIFT;
     (code % (1 << MANTISSA_BITS)) << (code >> MANTISSA_BITS)
 }
 
 /// Encodes a time of at most 2^40 ms, which is the limit of an election timeout.
 fn encode(time_ms: u64) -> u64 {
     let exponent = (u64::BITS - time_ms.leading_zeros()).saturating_sub(MANTISSA_BITS);
-    ((u64::from(exponent) << MANTISSA_BITS) | (time_ms >> exponent)) << COUNTER_BITS
+    ((u64::from(exponent) << MANTISSA_BITS) | (time_ms >> exponent)) << TIME_SHIFT
 }
 
 #[cfg(test)]

@@ -1,15 +1,14 @@
-//! What a leader sends while a batch is outstanding, as C sees it.
+//! The messages that need not wait for a batch, as C sees them.
 
 use super::PontoonMessage;
 
-/// The result of pontoon_early: requests that a leader may send while its own disk write is still
-/// in progress.
+/// The result of pontoon_early: messages that need not wait for a disk write.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonEarly {
     /// The caller must set this to sizeof(PontoonEarly).
     pub struct_size: usize,
-    /// The requests. They may be sent immediately.
+    /// The requests and replies. They may be sent immediately.
     pub messages: *const PontoonMessage,
     /// Number of messages.
     pub messages_len: usize,

@@ -1,7 +1,7 @@
 //! Servers with identities: which messages they may accept, and which alarms they may raise
 //! (rules 64 to 78).
 
-use pontoon_core::{Conflict, Envelope, Label};
+use pontoon_core::{Conflict, Envelope, Label, Message};
 
 use super::{Cluster, Contents};
 use crate::invariant::seats::bits;
@@ -45,7 +45,7 @@ pub(crate) struct Identity {
     pub(crate) is_enabled: bool,
     /// It first ran after the cluster had its ID, and without an identity (rule 78).
     pub(crate) is_excluded: bool,
-    /// As of its latest batch.
+    /// As of its latest messages.
     pub(crate) sender: Sender,
     /// As of its latest input, of the batch in progress, and of the last finished batch.
     pub(crate) known: Known,
@@ -63,6 +63,23 @@ pub(crate) struct Identity {
     conflict_until_ms: [u64; SERVERS_MAX],
     /// Until when each server's reply counts towards rejecting this one.
     rejects_until_ms: [u64; SERVERS_MAX],
+}
+
+impl Identity {
+    /// The core is about to label messages with what it knows now.
+    pub(super) fn label_messages(&mut self) {
+        self.sender.has_cluster_id = self.known.has_cluster_id;
+        self.sender.recorded = self.known.recorded;
+    }
+
+    /// Only a leader's request may show an identity that is not stored yet (rule 114).
+    pub(super) fn check_early(&self, at: usize, message: &Message) -> Checked {
+        let shown = |known: Known| (known.has_cluster_id, known.recorded);
+        let promises_identity = !message.is_request() || matches!(message, Message::ReadIndex(_));
+        PROPERTY.require(!promises_identity || shown(self.known) == shown(self.stored), || {
+            format!("{} shows {:?}, and has stored {:?}", name(at), self.known, self.stored)
+        })
+    }
 }
 
 impl Cluster {

@@ -61,6 +61,8 @@ pub(crate) struct Server {
     pub(super) wake_scheduled: bool,
     /// The loop came round since the last input.
     pub(super) awake: bool,
+    /// The host collects inputs, and takes no output.
+    pub(crate) holds_turn: bool,
     ticket: u64,
     /// The numbers of the reads that it has sent to a leader, in all incarnations.
     pub(super) read_numbers: BTreeSet<u64>,
@@ -103,6 +105,7 @@ impl Server {
             timer_us: u64::MAX,
             wake_scheduled: false,
             awake: false,
+            holds_turn: false,
             ticket: 0,
             read_numbers: BTreeSet::new(),
             handover: None,

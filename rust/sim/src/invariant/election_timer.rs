@@ -11,6 +11,9 @@ const PROPERTY: Property = Property {
     section: "§5.2",
 };
 
+/// The low bits of a sequence number, which count the requests.
+pub(crate) const COUNTER_BITS: u32 = 47;
+
 /// What matters of a message here.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Kind {
@@ -29,7 +32,7 @@ impl Kind {
             Message::InstallSnapshot(m) => Kind::Leader(m.term),
             Message::RequestVote(m) if m.ballot != Ballot::PreVote => Kind::VoteRequest,
             // The higher bits hold the follower's promise (rule 88).
-            Message::AppendEntriesReply(m) => Kind::Answer(m.request_term, m.seq % (1 << 48)),
+            Message::AppendEntriesReply(m) => Kind::Answer(m.request_term, m.seq % (1 << COUNTER_BITS)),
             Message::InstallSnapshotReply(m) => Kind::Answer(m.request_term, m.seq),
             _ => Kind::Other,
         }

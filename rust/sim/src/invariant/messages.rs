@@ -9,8 +9,8 @@ use super::oracle::Oracle;
 use super::transfer;
 
 impl Oracle {
-    /// A leader's request leaves while a batch is outstanding. It may carry entries that no batch
-    /// has had yet, but its term must be durable (rule 71).
+    /// A message leaves without a batch. A leader's request may carry entries that no batch
+    /// has had yet, but every message's term must be durable (rules 71 and 114).
     pub(crate) fn sent_early(&mut self, at: usize, outgoing: &Outgoing, last_index: Index) -> Checked {
         let view = &mut self.servers[at];
         let message = &outgoing.envelope.message;

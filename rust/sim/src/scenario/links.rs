@@ -466,7 +466,7 @@ impl Scenario {
     }
 }
 
-fn declare(cluster: &mut Cluster, at: usize, delivery: Delivery) {
+pub(super) fn declare(cluster: &mut Cluster, at: usize, delivery: Delivery) {
     cluster
         .trace
         .say(|| format!("{} has {delivery:?} delivery from now on", name(at)));

@@ -15,6 +15,7 @@ mod reconfigure;
 mod recovery;
 mod removal;
 mod service;
+mod slow_disks;
 mod storage;
 mod troubles;
 
@@ -235,8 +236,9 @@ impl Scenario {
         if is_coarse { setup.heartbeat_ms } else { 1 }
     }
 
-    pub(crate) fn sends_early(&self) -> bool {
-        self.plan.setup.sends_early
+    /// Whether a host takes the early messages now. Until the faults end, some do so only during a write.
+    pub(crate) fn sends_early(&self, is_writing: bool, incarnation: u32) -> bool {
+        self.plan.setup.sends_early && (is_writing || self.calm || incarnation % 3 != 2)
     }
 
     pub(crate) fn apply_bytes(&self) -> usize {

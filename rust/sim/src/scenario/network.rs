@@ -7,6 +7,7 @@ use rand::rngs::SmallRng;
 use super::{Happening, Scenario};
 use crate::cluster::{Cluster, Event, Sender};
 use crate::dice::{Purpose, between, chance, dice};
+use crate::invariant::election_timer::COUNTER_BITS;
 use crate::invariant::{OpenRequest, SERVERS_MAX, name};
 use crate::plan::{MessageFault, MessageFaults, Mishap, Weather};
 
@@ -393,7 +394,11 @@ fn describe(message: &Message) -> String {
             let terms: Vec<u64> = m.entries.iter().map(|entry| entry.term).collect();
             format!(
                 "AppendEntries #{} term {} after {} (term {}): {terms:?}, commit {}",
-                m.seq, m.term, m.prev_log_index, m.prev_log_term, m.leader_commit
+                m.seq % (1 << COUNTER_BITS),
+                m.term,
+                m.prev_log_index,
+                m.prev_log_term,
+                m.leader_commit
             )
         }
         Message::InstallSnapshot(m) => format!(

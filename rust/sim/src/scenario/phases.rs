@@ -107,6 +107,9 @@ impl Scenario {
 
     /// These scripts change the setup for good, so they come last.
     fn play_final_scripts(&mut self, cluster: &mut Cluster) {
+        if cluster.violation.is_none() {
+            self.slow_down_disks(cluster);
+        }
         if cluster.violation.is_none() && self.plan.setup.forwards {
             self.forward_command(cluster);
         }

@@ -6,6 +6,11 @@ use std::hash::{Hash, Hasher};
 
 use pontoon_core::{Envelope, Message, Raft};
 
+use crate::invariant::election_timer::COUNTER_BITS;
+
+/// The part of a sequence number that orders it.
+const COUNTER: u64 = (1 << COUNTER_BITS) - 1;
+
 /// The numbers of messages that occur in a state, for each server that gave them.
 pub(super) struct Numbers(Vec<Vec<u64>>);
 
@@ -15,7 +20,7 @@ impl Numbers {
         let mut numbers = own;
         for envelope in envelopes {
             if let Some((owner, seq)) = numbered(&mut envelope.clone()) {
-                numbers[owner].push(*seq);
+                numbers[owner].push(*seq & COUNTER);
             }
         }
         for numbers in &mut numbers {
@@ -33,7 +38,7 @@ impl Numbers {
     pub(super) fn digest(&self, envelope: &Envelope) -> u64 {
         let mut envelope = envelope.clone();
         if let Some((owner, seq)) = numbered(&mut envelope) {
-            *seq = self.rank(owner, *seq);
+            *seq = self.rank(owner, *seq & COUNTER) | *seq & !COUNTER;
         }
         let mut hasher = DefaultHasher::new();
         format!("{envelope:?}").hash(&mut hasher);
@@ -86,7 +91,9 @@ pub(super) fn canonical(raft: &Raft) -> (u64, Vec<u64>) {
         } else if ["next_seq", "ticket", "cause"].contains(&field) {
             rest = &rest[digits(rest)..];
         } else if field.ends_with("seq") {
-            numbers.push(rest[..digits(rest)].parse().unwrap_or(0));
+            let seq: u64 = rest[..digits(rest)].parse().unwrap_or(0);
+            (seq & !COUNTER).hash(&mut hasher);
+            numbers.push(seq & COUNTER);
             rest = &rest[digits(rest)..];
         }
     }

@@ -92,8 +92,17 @@ impl Raft {
                 self.finish_read(reader, Some(index));
             }
             RoleState::Leader(leader) => {
-                self.host_reads.drop_replaced(&mut leader.reads.waiting);
-                leader.reads.waiting.push(reader);
+                let index = read_index(leader, self.commit);
+                let readers = match &mut leader.reads.round {
+                    // No request of the round has left, so all that confirm it will follow this read too (rule 117).
+                    Some(round) if round.acks.is_after(self.last_seq) => {
+                        round.index = index;
+                        &mut round.readers
+                    }
+                    _ => &mut leader.reads.waiting,
+                };
+                self.host_reads.drop_replaced(readers);
+                readers.push(reader);
                 self.start_read_round();
             }
             _ => self.finish_read(reader, None),
@@ -115,7 +124,9 @@ impl Raft {
             promises: Vec::new(),
             readers: std::mem::take(&mut leader.reads.waiting),
         });
-        leader.broadcast();
+        for follower in &mut leader.followers {
+            follower.pace.confirm_read();
+        }
         self.finish_read_round();
     }
 

@@ -2,15 +2,13 @@ package raft
 
 import (
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// The writer and the timer take requests from the core with the lock held, and send them without it.
+// The writer and the sender take requests from the core with the lock held, and send them without it.
 // Each test plays one of the two and pauses between those steps, as a preempted goroutine would.
 
 // sendOrder is a service's leader on a fake, whose Save lasts until the test ends it.
@@ -28,7 +26,7 @@ func withSendOrder(t *testing.T, f func(s *sendOrder)) {
 		h.save = func([]byte) error { <-s.endSave; return nil }
 		h.send = func(_ uint64, request []byte, _ func([]byte, error)) { s.sent = append(s.sent, string(request)) }
 		n.with(func() { machine.deadline = core.NoDeadline })
-		n.with(func() { n.replica.isService = true })
+		n.with(n.becomeService)
 		f(s)
 	})
 }
@@ -49,48 +47,35 @@ func (s *sendOrder) expectSent(want string) {
 	}
 }
 
-func TestTimerDoesNotOvertakeTheWritersRequests(t *testing.T) {
+func TestSenderDoesNotOvertakeTheWritersRequests(t *testing.T) {
 	withSendOrder(t, func(s *sendOrder) {
-		var wakeups atomic.Int64
 		s.mu.Lock()
-		s.replica.timer.callback = func() { wakeups.Add(1); s.onTimer() }
 		s.makeRequest("first")
-		b := s.replica.takeBatch()
+		writers := s.replica.takeTurn(true)
 		s.makeRequest("second")
 		s.mu.Unlock()
-		time.Sleep(5 * slowSave)
-		if count := wakeups.Load(); count == 0 || count > int64(milliseconds(5*slowSave)) {
-			s.machine.Errorf("the waiting timer fired %d times, want about once per millisecond", count)
-		}
+		s.expectSent("")
 
-		go s.writeBatch(b)
-		time.Sleep(5 * slowSave)
+		go s.perform(writers)
 		s.expectSent("first, second") // the second request does not wait for the Save
 	})
 }
 
-func TestWriterDoesNotOvertakeTheTimersRequests(t *testing.T) {
+func TestWriterDoesNotOvertakeTheSendersRequests(t *testing.T) {
 	withSendOrder(t, func(s *sendOrder) {
-		s.with(func() {
-			s.replica.timer.callback = func() {}
-			s.makeRequest("first")
-		})
-		s.with(func() { s.makeRequest("second") })
-		time.Sleep(5 * slowSave)
+		s.with(func() { s.makeRequest("first") })
 		s.mu.Lock()
-		requests, sender := s.replica.onTimer()
+		s.makeRequest("second")
+		senders := s.replica.takeTurn(false)
 		s.makeRequest("third")
 		s.mu.Unlock()
-		if len(requests) != 1 {
-			s.machine.Fatalf("the timer took %d requests during the Save", len(requests))
+		if senders.output == nil || senders.batch != nil {
+			s.machine.Fatalf("during the Save, the sender took %+v", senders)
 		}
 		s.endSave <- struct{}{}
-		synctest.Wait()
+		s.expectSent("first")
 
-		s.send(requests, sender)
-		s.mu.Lock()
-		s.replica.finishEarly() // nothing else wakes the writer
-		s.mu.Unlock()
+		s.perform(senders) // nothing else wakes the writer
 		s.expectSent("first, second, third")
 	})
 }
