@@ -33,6 +33,7 @@ func IsShortage(err error) bool {
 // makes one attempt, as suits a start or an offline tool.
 type Waiter struct {
 	stopped <-chan struct{}
+	onWait  func() // called when a step begins to wait; may be nil
 
 	mu      sync.Mutex
 	waiting int   // calls of Retry
@@ -41,6 +42,9 @@ type Waiter struct {
 
 // NewWaiter returns a Waiter that gives up when stopped is closed.
 func NewWaiter(stopped <-chan struct{}) *Waiter { return &Waiter{stopped: stopped} }
+
+// OnWait makes Retry call f whenever a step begins to wait. Call it before the first Retry.
+func (w *Waiter) OnWait(f func()) { w.onWait = f }
 
 // Retry calls step until its result is not a shortage, and returns that result. If ctx ends or the Waiter
 // is stopped first, it returns the shortage.
@@ -51,6 +55,9 @@ func (w *Waiter) Retry(ctx context.Context, step func() error) error {
 	}
 	w.begin(err)
 	defer w.end()
+	if w.onWait != nil {
+		w.onWait()
+	}
 	for pause := pauseMin; IsShortage(err); pause = min(2*pause, pauseMax) {
 		select {
 		case <-time.After(pause):

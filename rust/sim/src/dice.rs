@@ -62,6 +62,8 @@ pub(crate) enum Purpose {
     LogCache,
     /// Which commands count as forwarded.
     Forwarding,
+    /// Which state machines are volatile.
+    Volatile,
 }
 
 /// The generator for decision number `nth` of its kind.

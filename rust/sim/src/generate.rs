@@ -19,6 +19,8 @@ impl Plan {
         let mut rng = dice(seed, Purpose::Plan, 0, 0);
         let mut setup = setup(&mut rng);
         setup.sends_early = chance(&mut dice(seed, Purpose::Early, 0, 0), 400);
+        let kinds = [0, u32::MAX, u32::MAX, 0b101_0101];
+        setup.volatile = pick(&mut dice(seed, Purpose::Volatile, 0, 0), &kinds);
         let limits = [0, 0, 0, 0, 0, 0, 1, 500];
         setup.inflight_bytes = pick(&mut dice(seed, Purpose::InflightBytes, 0, 0), &limits);
         setup.log_cache = log_cache(&mut dice(seed, Purpose::LogCache, 0, 0));
@@ -147,6 +149,7 @@ fn setup(rng: &mut SmallRng) -> Setup {
         drift_ppm: pick(rng, &[0, 200, 20_000]),
         busy_recovery: false,
         sends_early: false,
+        volatile: 0,
         inflight_bytes: 0,
         log_cache: None,
         forwards: false,

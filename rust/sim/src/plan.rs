@@ -285,6 +285,9 @@ pub(crate) struct Setup {
     pub(crate) busy_recovery: bool,
     /// Hosts send the messages that need not wait for a batch (rules 71 and 114).
     pub(crate) sends_early: bool,
+    /// The servers, one bit each, whose hosts declare a volatile state machine (rule 118).
+    #[serde(default)]
+    pub(crate) volatile: u32,
     /// The limit of bytes in flight to a follower; 0 is none (rule 72).
     #[serde(default)]
     pub(crate) inflight_bytes: usize,

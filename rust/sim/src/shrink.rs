@@ -129,7 +129,7 @@ impl Shrinker {
 
     /// Plainer setups, each kept if it still fails.
     fn setup(&mut self, best: &mut Plan) {
-        let plainer: [fn(&mut Setup); 29] = [
+        let plainer: [fn(&mut Setup); 30] = [
             |setup| setup.clients = 0,
             |setup| setup.clients = 1,
             |setup| {
@@ -147,6 +147,7 @@ impl Shrinker {
             |setup| setup.drift_ppm = 0,
             |setup| setup.reported = 0,
             |setup| setup.sends_early = false,
+            |setup| setup.volatile = 0,
             |setup| setup.inflight_bytes = 0,
             |setup| setup.log_cache = None,
             |setup| setup.forwards = false,

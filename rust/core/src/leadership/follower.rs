@@ -169,9 +169,9 @@ impl Follower {
     /// too late for a read (rule 116). A probe gets none, because the reply would end it.
     pub(crate) fn extra_heartbeat(&self, config: &Config, now_ms: u64, request: Request) -> Option<Index> {
         let Follower { progress, pace, .. } = self;
-        let is_overdue = progress.inflight() > 0 && pace.lacks_heartbeat(config, now_ms);
+        let is_late = progress.inflight() > 0 && pace.lacks_heartbeat(config, now_ms);
         let is_for_read = pace.is_read_waiting && progress.is_replicating();
-        if !progress.flow.is_measured(config) || !(is_overdue || is_for_read) {
+        if !progress.flow.is_measured(config) || !(is_late || is_for_read) {
             return None;
         }
         match request {

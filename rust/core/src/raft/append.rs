@@ -14,7 +14,10 @@ impl Raft {
         // Step 1: a stale term is rejected. Any other leader is alive, even if its entries are
         // rejected (rule 14).
         let (timer, outcome) = if self.accept_leader(from, m.term) {
-            (ElectionTimer::Reset, self.append(m))
+            let leader_commit = m.leader_commit;
+            let outcome = self.append(m);
+            self.learn_of_commit(leader_commit, request_term);
+            (ElectionTimer::Reset, outcome)
         } else {
             (ElectionTimer::Keep, Appended::StaleTerm)
         };

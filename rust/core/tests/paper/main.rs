@@ -54,4 +54,5 @@ mod transitions;
 mod traps;
 mod undecided_changes;
 mod upgrade;
+mod volatile;
 mod wipes;

@@ -144,6 +144,7 @@ fn rule_78_the_id_is_not_final_before_the_leader_has_stored_it() {
     let votes = rounds.find(|votes| !votes.is_empty()).expect("an election");
     votes.into_iter().for_each(|vote| _ = cluster.deliver(vote));
     let (leader, now_ms) = (cluster.leader(), cluster.group.now_ms);
+    cluster.raft(leader).set_volatile_state_machine(true); // or it would commit only what it has stored
     let mut batch = Batch::take(cluster.raft(leader), now_ms).unwrap();
     while let Step::SendEarly(request) = batch.step() {
         let follower = cluster.deliver(request);

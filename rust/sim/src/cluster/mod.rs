@@ -297,14 +297,18 @@ impl Cluster {
     /// The service hands over a snapshot. It is refused if a newer one came
     /// from a leader meanwhile.
     pub(crate) fn snapshot(&mut self, scenario: &mut Scenario, at: usize, index: Index, data: Bytes) {
+        let accepted = self.servers[at].snapshot_index;
         let result = self.input(at, |raft, now_ms| {
             let before = raft.status();
-            let due = index > before.snapshot_index && index <= before.delivered_index;
+            let due = index > before.snapshot_index.max(accepted) && index <= before.delivered_index;
             (raft.snapshot(now_ms, index, data), due)
         });
         self.trace
             .say(|| format!("{} takes a snapshot up to {index}: {:?}", name(at), result.0));
         self.trace.note(index);
+        if result.0.is_ok() {
+            self.servers[at].snapshot_index = index;
+        }
         // A server that has not joined its cluster takes no snapshot of its first entry (rule 77).
         let server = &self.servers[at];
         let may_wait = server.identity.is_enabled && server.status.last_index == 1 && result.1;

@@ -31,6 +31,9 @@ impl Cluster {
         }
         let storage_id = server.identity.is_enabled.then(|| spread(mix(config.seed, config.id)));
         let mut raft = server.start_core(config, storage_id, scenario.log_cache_bytes(), now_ms);
+        raft.set_volatile_state_machine(scenario.is_volatile(at));
+        self.oracle.set_volatile(at, scenario.is_volatile(at));
+        server.snapshot_index = 0;
         raft.set_log_tail_bytes(tail_bytes);
         raft.set_max_inflight_bytes(inflight_bytes);
         server.watch.longest_request = (inflight_bytes == 1).then_some(0);

@@ -54,6 +54,8 @@ pub(crate) struct Server {
     pub(super) batch_commit: Index,
     /// The commit index that it started with, or that came with its latest write.
     pub(super) stored_commit: Index,
+    /// The latest snapshot that the core has accepted from the host since its start.
+    pub(super) snapshot_index: Index,
     pub(super) applying: Option<Apply>,
     pub(super) loading: Option<Loading>,
     /// When the next timer fires; MAX: none is set.
@@ -100,6 +102,7 @@ impl Server {
             batch: None,
             batch_commit: 0,
             stored_commit: 0,
+            snapshot_index: 0,
             applying: None,
             loading: None,
             timer_us: u64::MAX,

@@ -19,7 +19,7 @@ mod slow_disks;
 mod storage;
 mod troubles;
 
-use pontoon_core::Delivery;
+use pontoon_core::{Delivery, Profile};
 use rand::rngs::SmallRng;
 
 use crate::cluster::{Cluster, Damage, Event};
@@ -239,6 +239,12 @@ impl Scenario {
     /// Whether a host takes the early messages now. Until the faults end, some do so only during a write.
     pub(crate) fn sends_early(&self, is_writing: bool, incarnation: u32) -> bool {
         self.plan.setup.sends_early && (is_writing || self.calm || incarnation % 3 != 2)
+    }
+
+    /// A tick-driven host stands for etcd, whose state machine is on disk.
+    pub(crate) fn is_volatile(&self, at: usize) -> bool {
+        let setup = &self.plan.setup;
+        setup.profile == Profile::Service && !setup.service.is_tick_driven && setup.volatile >> at & 1 == 1
     }
 
     pub(crate) fn apply_bytes(&self) -> usize {

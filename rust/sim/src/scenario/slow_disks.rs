@@ -1,5 +1,5 @@
-//! A healthy cluster whose disks take many round trips for a write. No read may wait for them, and the replies
-//! that overtake an acknowledgement must not cause a copy of its entries (rules 114 to 116).
+//! A healthy cluster in which some disks take many round trips for a write. No call may wait for a disk that it does
+//! not need, and the replies that overtake an acknowledgement must not cause a copy of its entries.
 
 use pontoon_core::Delivery;
 
@@ -8,13 +8,13 @@ use super::links::declare;
 use super::network::Network;
 use super::service::Reader;
 use crate::cluster::Cluster;
-use crate::dice::{Purpose, dice};
+use crate::dice::{Purpose, between, dice};
 use crate::generate::pick;
 use crate::invariant::{Property, name};
 
 const PROPERTY: Property = Property {
     name: "slow disks",
-    section: "rules 114 to 116",
+    section: "rules 114 to 121",
 };
 
 const ENTRY_BYTES: u64 = 2000;
@@ -33,8 +33,47 @@ impl Scenario {
             return;
         };
         self.read_during_writes(cluster, leader, follower);
+        self.restore_disks(cluster);
+        // The other voters must be a majority.
+        if cluster.oracle.members().voters.count_ones() >= 3 && self.leading(cluster) == Some(leader) {
+            let slow = pick(&mut dice(self.plan.seed, Purpose::Early, 2, 0), &[leader, follower]);
+            self.write_beside_slow_disk(cluster, leader, slow);
+            self.restore_disks(cluster);
+        }
+    }
+
+    fn restore_disks(&mut self, cluster: &mut Cluster) {
         self.troubles.extra_write_us.fill(0);
+        cluster.run(self, cluster.now_us + 2 * self.slow_write_us(), u64::MAX);
         self.recover(cluster);
+        cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+    }
+
+    /// One disk is slow. Its server applies a command if its state machine is volatile, and takes a snapshot of
+    /// that. It crashes while it writes the command or the snapshot.
+    fn write_beside_slow_disk(&mut self, cluster: &mut Cluster, leader: usize, slow: usize) {
+        let slow_us = self.slow_write_us();
+        self.troubles.extra_write_us[slow] = slow_us;
+        let Some(probe) = self.propose_probe(cluster) else {
+            return;
+        };
+        cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+        let is_applied = self.services[slow].applied >= probe.index;
+        cluster.check(PROPERTY.require(is_applied == self.is_volatile(slow), || {
+            format!(
+                "{} has applied the command that it is writing: {is_applied}",
+                name(slow)
+            )
+        }));
+        if slow == leader || self.is_volatile(slow) {
+            self.expect_read(cluster, slow, 2);
+        }
+        self.propose_probe(cluster);
+        cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+        self.freeze(cluster, slow);
+        let until_crash_us = between(&mut dice(self.plan.seed, Purpose::Early, 3, 0), (0, 2 * slow_us));
+        cluster.run(self, cluster.now_us + until_crash_us, u64::MAX);
+        self.crash_for(cluster, slow, 0);
     }
 
     /// Longer than any check below waits.

@@ -83,6 +83,9 @@ impl Raft {
 
     pub(crate) fn on_read_index_reply(&mut self, m: ReadIndexReply) {
         self.host_reads.finish(m.read, Route::Forwarded, m.index);
+        if let Some(index) = m.index {
+            self.learn_of_commit(index, m.term);
+        }
     }
 
     fn add_read(&mut self, reader: Reader) {

@@ -36,6 +36,7 @@ impl Raft {
             deadline_ms: self.now_ms + self.config.election_timeout_ms_max,
         });
         leader.reads.revoke_lease();
+        self.advance_commit(); // rule 121 no longer holds it back
         self.continue_transfer(position);
         Ok(())
     }
