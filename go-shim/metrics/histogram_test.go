@@ -65,6 +65,36 @@ func TestHistogramHasTheDurationOfEverySave(t *testing.T) {
 	})
 }
 
+func TestHistogramsHaveTheDurationsOfReadsAndProposals(t *testing.T) {
+	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
+		c.New = func(config raft.Config) (*raft.Node, error) {
+			config.ForwardProposals = true
+			return raft.New(config, nothing{}, c.Stores[config.ID], c.Network.Endpoint(config.ID))
+		}
+		c.StartAll()
+		c.Leader()
+		for id, node := range c.Nodes {
+			for name, call := range map[string]func() error{
+				"pontoon_raft_read_duration_seconds":    func() error { return node.Read(c.Context()) },
+				"pontoon_raft_propose_duration_seconds": func() error { _, err := node.Propose(c.Context(), nil); return err },
+			} {
+				observed := prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Buckets: prometheus.ExponentialBuckets(0.000125, 2, 17)})
+				for _, delay := range []time.Duration{0, 100 * time.Microsecond, 3 * time.Millisecond, 70 * time.Millisecond} {
+					c.Network.SetLinks(rafttest.Link{Delay: delay})
+					began := time.Now()
+					if err := call(); err != nil {
+						c.Fatal(err)
+					}
+					observed.Observe(time.Since(began).Seconds())
+				}
+				if got, want := gather(c.T, metrics.New(node, nil), name), gather(c.T, observed, name); got != want {
+					c.Errorf("server %d exports %s as\n%v\ninstead of\n%v", id, name, got, want)
+				}
+			}
+		}
+	})
+}
+
 // histogram has its limits and its sum in microseconds.
 type histogram struct {
 	limits, counts [17]uint64

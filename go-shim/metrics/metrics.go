@@ -104,7 +104,9 @@ type collector struct {
 	healthy, behind, active *prometheus.Desc
 	diskFree, diskNeeded    *prometheus.Desc
 	expiry, warning         *prometheus.Desc
-	replying, saveDuration  *prometheus.Desc
+	replying                *prometheus.Desc
+
+	saveDuration, readDuration, proposeDuration *prometheus.Desc
 }
 
 // New returns a Prometheus collector for a node's metrics, whose names begin with pontoon_raft_.
@@ -136,7 +138,9 @@ func NewWithHealth(node *raft.Node, health func() error, labels prometheus.Label
 		diskFree:   describe("disk_free_bytes", "The free space of the log's volume or the snapshots', whichever has less to spare."),
 		diskNeeded: describe("disk_needed_bytes", "The free space that this volume should have for the log and the next snapshot."),
 
-		saveDuration: describe("save_duration_seconds", "Durations of the writes to storage that have ended."),
+		saveDuration:    describe("save_duration_seconds", "Durations of the writes to storage that have ended."),
+		readDuration:    describe("read_duration_seconds", "Durations of the successful linearizable reads."),
+		proposeDuration: describe("propose_duration_seconds", "Durations of the successful proposals, until they were applied."),
 	}
 	for _, m := range metrics {
 		c.descriptions = append(c.descriptions, describe(m.name, m.help))
@@ -146,7 +150,8 @@ func NewWithHealth(node *raft.Node, health func() error, labels prometheus.Label
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(to chan<- *prometheus.Desc) {
-	for _, description := range append(c.descriptions, c.healthy, c.warning, c.expiry, c.behind, c.active, c.diskFree, c.diskNeeded, c.replying, c.saveDuration) {
+	for _, description := range append(c.descriptions, c.healthy, c.warning, c.expiry, c.behind, c.active, c.diskFree, c.diskNeeded, c.replying,
+		c.saveDuration, c.readDuration, c.proposeDuration) {
 		to <- description
 	}
 }
@@ -157,11 +162,9 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	for i, m := range metrics {
 		to <- prometheus.MustNewConstMetric(c.descriptions[i], m.kind, m.of(&stats))
 	}
-	buckets := map[float64]uint64{}
-	for i, count := range stats.SaveBuckets {
-		buckets[histogram.Limit(i).Seconds()] = count
-	}
-	to <- prometheus.MustNewConstHistogram(c.saveDuration, stats.Saves, stats.SaveTime.Seconds(), buckets)
+	to <- histogramOf(c.saveDuration, raft.Durations{Count: stats.Saves, Total: stats.SaveTime, Buckets: stats.SaveBuckets})
+	to <- histogramOf(c.readDuration, stats.ReadDurations)
+	to <- histogramOf(c.proposeDuration, stats.ProposeDurations)
 	health := c.health()
 	to <- prometheus.MustNewConstMetric(c.healthy, gauge, truth(CanServe(health)))
 	for reason, warning := range warnings {
@@ -182,4 +185,12 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(c.behind, gauge, float64(stats.LastIndex-min(peer.MatchIndex, stats.LastIndex)), id)
 		to <- prometheus.MustNewConstMetric(c.active, gauge, truth(peer.IsActive), id)
 	}
+}
+
+func histogramOf(description *prometheus.Desc, durations raft.Durations) prometheus.Metric {
+	buckets := map[float64]uint64{}
+	for i, count := range durations.Buckets {
+		buckets[histogram.Limit(i).Seconds()] = count
+	}
+	return prometheus.MustNewConstHistogram(description, durations.Count, durations.Total.Seconds(), buckets)
 }

@@ -76,6 +76,7 @@ func (g *readGroup) release(next *round) {
 // ReadIndex (Raft thesis, §6.4), and concurrent calls share one round of messages. While there is
 // no leader, Read blocks until ctx ends. Node.Health says why there is no leader.
 func (n *Node) Read(ctx context.Context) error {
+	began := n.readTimer.begin()
 	var group *readGroup
 	err := n.act(ctx, func(r *replica) error {
 		group = r.addRead()
@@ -92,6 +93,7 @@ func (n *Node) Read(ctx context.Context) error {
 		err = n.leaveRead(ctx, group)
 	}
 	if err == nil {
+		n.readTimer.end(began)
 		n.resume(int(n.replica.round.resumingReaders.Add(-1)))
 	}
 	return err

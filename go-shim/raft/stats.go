@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/histogram"
 )
 
 // Counters holds a node's running totals since it was created. It is part of Stats.
@@ -17,7 +18,7 @@ type Counters struct {
 	// Undelivered counts this server's requests that the transport reported as lost, or that got an
 	// invalid reply.
 	Undelivered uint64
-	// The node writes state changes and sends messages in batches. The Batches field counts all
+	// The node writes state changes in batches, each with the messages that wait for it. The Batches field counts all
 	// batches, and the Saves field counts the calls of Storage.Save, of which a leader's long batch
 	// needs several. SaveTime is the total time spent in those calls.
 	Batches, Saves uint64
@@ -76,6 +77,33 @@ type Stats struct {
 	// SaveBuckets is a cumulative histogram of the calls that Saves counts. Element i is the number of them that took
 	// at most 125 µs << i, so the last limit is 8.192 s. The durations are the ones that SaveTime adds up.
 	SaveBuckets [17]uint64
+	// ReadDurations describes the successful calls of Read, and ProposeDurations those of Propose and ProposeAll,
+	// including the calls that package rsm makes.
+	ReadDurations, ProposeDurations Durations
+}
+
+// Durations is a histogram of the calls of one kind.
+type Durations struct {
+	Count uint64
+	Total time.Duration
+	// Buckets is cumulative, and has the same limits as Stats.SaveBuckets.
+	Buckets [17]uint64
+}
+
+// callTimer measures the calls of one kind, without the node's lock.
+type callTimer struct {
+	origin    time.Time
+	durations histogram.Recorder
+}
+
+// begin reads only the monotonic clock, which takes half the time of time.Now.
+func (c *callTimer) begin() time.Duration { return time.Since(c.origin) }
+
+func (c *callTimer) end(began time.Duration) { c.durations.Add(time.Since(c.origin) - began) }
+
+func (c *callTimer) read() (d Durations) {
+	d.Count, d.Total, d.Buckets = c.durations.Read()
+	return d
 }
 
 // Peer is the leader's view of another server: its replication progress and whether it replies.
@@ -107,8 +135,10 @@ func (n *Node) Stats() Stats {
 		Applying:          r.applyingFor(),
 		BacklogBytes:      r.proposals.bytes() + r.forwarding.calls.Bytes(),
 		CertificateExpiry: expiry,
-		SaveBuckets:       r.saveBuckets,
+		ReadDurations:     n.readTimer.read(),
+		ProposeDurations:  n.proposeTimer.read(),
 	}
+	_, _, stats.SaveBuckets = r.saveDurations.Read()
 	if n.files != nil {
 		stats.SnapshotTriggerBytes = r.space.plan.SnapshotAt
 	}

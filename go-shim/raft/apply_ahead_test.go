@@ -1,0 +1,142 @@
+package raft_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+)
+
+// A server whose FSM is rebuilt at each start applies commands that it has yet to save.
+
+// longSave is shorter than the time after which a server falls silent.
+const longSave = 800 * time.Millisecond
+
+// applyAhead has the leader acknowledge commands that its storage lacks, and returns that leader.
+func (c *bulk) applyAhead(count int) uint64 {
+	leader, _, _ := c.roles()
+	c.write(leader, 1, 1)
+	c.Stores[leader].SetDelay(longSave)
+	c.write(leader, count, 1)
+	stored, err := c.Stores[leader].Load()
+	c.must(err)
+	if applied := c.Nodes[leader].State().AppliedIndex; uint64(len(stored.Entries))+uint64(count) > applied+1 {
+		c.Fatalf("the leader has applied index %d, and stored %d entries", applied, len(stored.Entries))
+	}
+	return leader
+}
+
+func TestAcknowledgedCommandsSurviveACrashOfAllServersBeforeTheLeadersSave(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader := c.applyAhead(5)
+		for _, id := range c.Voters {
+			c.Crash(id)
+		}
+		c.Start(leader)
+		c.Start(leader%3 + 1)
+		c.must(c.Nodes[leader].Read(c.Context()))
+		if count := c.fsms[leader].count.Load(); count != 6 {
+			c.Errorf("the former leader has %d commands", count)
+		}
+	})
+}
+
+func TestDurableFSMWaitsForTheSave(t *testing.T) {
+	runBulk(t, bulkOptions{isDurable: true}, func(c *bulk) {
+		leader, _, _ := c.roles()
+		c.Stores[leader].SetDelay(longSave)
+		began := time.Now()
+		if c.write(leader, 1, 1); time.Since(began) < longSave {
+			c.Errorf("the command is applied after %v", time.Since(began))
+		}
+	})
+}
+
+func TestSnapshotFileWaitsForTheSave(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader := c.applyAhead(5)
+		var backup bytes.Buffer
+		var info raft.BackupInfo
+		wait := concurrently(1, func(int) (err error) { info, err = c.Nodes[leader].Backup(c.Context(), &backup); return err })
+		time.Sleep(longSave / 4)
+		if files := c.files(leader); c.fsms[leader].saves.Load() != 1 || len(files) > 0 {
+			c.Errorf("before the log's save, the snapshot directory has %v", files)
+		}
+		c.must(errors.Join(wait()...))
+		if applied := c.Nodes[leader].State().AppliedIndex; info.Index != applied {
+			c.Errorf("the backup has index %d of %d", info.Index, applied)
+		}
+	})
+}
+
+func TestRescueDoesNotWaitForASnapshotThatWaitsForAHungSave(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader, _, _ := c.roles()
+		c.write(leader, 1, 1)
+		c.Stores[leader].SetDelay(time.Hour)
+		c.write(leader, 3, 1)
+		node := c.Nodes[leader]
+		go node.TakeSnapshot(c.Context())
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
+		defer cancel()
+		info, err := node.Rescue(ctx, io.Discard)
+		if err != nil || info.Index != node.State().AppliedIndex {
+			c.Errorf("Rescue returns %+v, %v", info, err)
+		}
+	})
+}
+
+func TestLeaderWhoseSaveHangsIsReplacedAlthoughItApplies(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader, _, _ := c.roles()
+		c.Stores[leader].SetDelay(time.Hour)
+		defer c.keepWriting(leader, 1)()
+		began := time.Now()
+		if c.Leader(leader); time.Since(began) > 6*time.Second {
+			c.Errorf("the failover takes %v", time.Since(began))
+		}
+	})
+}
+
+func TestLeaderWithATenthOfTheNeededDiskRateHasABoundedBacklog(t *testing.T) {
+	const backlogBytes, aheadBytes, commandBytes = 4 * mib, 16 * mib, 200 * kib
+	runBurst(t, 3, fastDisk, func(config *raft.Config) { config.MaxBacklogBytes = backlogBytes }, func(c *burst) {
+		c.disks[c.id].bytesPerSecond.Store(2 * mib)
+		command := make([]byte, commandBytes)
+		for range 400 {
+			c.leader.Start(command)
+			time.Sleep(10 * time.Millisecond)
+		}
+		stored, err := c.Stores[c.id].Load()
+		c.expectSuccess([]error{err})
+		stats := c.leader.Stats()
+		unsaved := (stats.LastIndex - uint64(len(stored.Entries))) * commandBytes
+		if unsaved > aheadBytes+backlogBytes+commandBytes || stats.Rejected == 0 || stats.Role != raft.Leader {
+			c.Errorf("%d bytes are unsaved: %+v", unsaved, stats)
+		}
+	})
+}
+
+func TestBusyLeaderWhoseLogVanishesHandsOver(t *testing.T) {
+	bothKinds(t, bulkOptions{isOnDisk: true}, func(c *bulk) {
+		leader, _, _ := c.roles()
+		c.write(leader, 1, 1)
+		c.must(os.RemoveAll(c.logDirs[leader]))
+		began := time.Now()
+		for range 3 {
+			c.Nodes[leader].Start(nil)
+			time.Sleep(time.Millisecond)
+		}
+		c.write(c.Leader(leader).State().ID, 1, 1)
+		if time.Since(began) >= time.Second {
+			c.Errorf("writes pause for %v\n%s", time.Since(began), c.Logs())
+		}
+	})
+}
