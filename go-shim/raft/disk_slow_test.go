@@ -77,7 +77,7 @@ func TestLeaderLogsItsSlowDiskOnceIfTheOthersAreFast(t *testing.T) {
 				time.Sleep(70 * time.Millisecond)
 			}
 			synctest.Wait()
-			if strings.Count(log.String(), "TransferLeadership") != row.lines || leader.Health() != nil || c.Leader() != leader {
+			if strings.Count(log.String(), "RAFT LEADER") != row.lines || leader.Health() != nil || c.Leader() != leader {
 				t.Errorf("%+v: health %v, log:\n%s", row, leader.Health(), &log)
 			}
 		})

@@ -46,8 +46,12 @@ func proposeWithin(node *raft.Node, timeout time.Duration) error {
 
 func TestProposeRedirectsWhileTheDiskHangs(t *testing.T) {
 	withHungLeader(t, func(c *rafttest.Cluster, old *raft.Node) {
+		if err := proposeWithin(old, time.Minute); err != nil {
+			c.Errorf("the proposal whose write hangs, and which the followers store: %v", err)
+		}
+		time.Sleep(time.Second)
 		if err := proposeWithin(old, time.Minute); !errors.Is(err, raft.ErrLeadershipLost) {
-			c.Errorf("the proposal whose write hangs: %v", err)
+			c.Errorf("a proposal after the leader has fallen silent: %v", err)
 		}
 		next := c.Leader(old.State().ID)
 		for _, wait := range []time.Duration{time.Second, time.Minute} { // the latter with a full request queue
@@ -75,7 +79,7 @@ func TestLeaderReplicatesAndAcceptsCommandsDuringASave(t *testing.T) {
 			index, _, _ := leader.Start([]byte("command"))
 			time.Sleep(20 * time.Millisecond)
 			synctest.Wait()
-			if stats := leader.Stats(); stats.Saving == 0 || stats.CommitIndex != index || stats.AppliedIndex >= index {
+			if stats := leader.Stats(); stats.Saving == 0 || stats.CommitIndex != index || stats.AppliedIndex != index {
 				c.Errorf("want index %d committed by the followers alone: %+v", index, stats)
 			}
 		}

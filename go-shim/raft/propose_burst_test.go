@@ -183,6 +183,7 @@ func TestWaitingCommandsFailWhenTheLeadersDiskHangs(t *testing.T) {
 			switch {
 			case errors.Is(err, raft.ErrNotLeader) && c.fsms[next.State().ID].count(uint64(i)) == 0:
 				rejected++
+			case err == nil && c.fsms[next.State().ID].count(uint64(i)) == 1: // the followers have stored it
 			case err != raft.ErrLeadershipLost:
 				c.Errorf("command %d: %v", i, err)
 			}

@@ -9,8 +9,8 @@ import (
 // implementation on disk and one in memory.
 //
 // A method must not modify or retain its argument after it has returned. The node makes one call at
-// a time, and holds no lock during it. The node does not recover from a panic in either method:
-// Save runs on the node's goroutines, so a panic there terminates the process.
+// a time, and holds no lock during it. The node does not recover from a panic in either method.
+// Save runs on the node's goroutines or in the caller of Node.Handle. If that caller recovers, the node has stopped.
 //
 // A Storage on disk may also have the method below, as storage.Group does. The node calls it once per
 // election timeout, even during Save. It rejects commands and entries while the method fails.

@@ -52,7 +52,7 @@ func deliver(t *testing.T, messages []Message, to *Node, now uint64) {
 
 func TestEarlyReplicatesAndLeavesTheBatchAlone(t *testing.T) {
 	leader, follower, now := pair(t)
-	if _, step, err := leader.Start(now, []byte("first")); err != nil || step.Early || !step.Work {
+	if _, step, err := leader.Start(now, []byte("first")); err != nil || !step.Early || !step.Work {
 		t.Fatalf("without an outstanding batch: %+v, %v", step, err)
 	}
 	work, err := leader.Work(now)
