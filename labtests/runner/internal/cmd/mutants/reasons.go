@@ -8,6 +8,7 @@ const (
 	noService  = "the lab uses no PreVote, CheckQuorum, ReadIndex, leadership transfer or out-of-band snapshot"
 	noLogCache = "the labs keep the whole log in memory"
 	noIdentity = "only the service profile has identities"
+	noEarly    = "in the labs, messages and commands always wait for the save"
 	noFlow     = "flow control matters only with long messages or links of limited bandwidth"
 )
 
@@ -37,6 +38,22 @@ var reasons = map[string]map[string]string{"lab": {
 	"discard-matching-log":        "the leader sends the discarded entries again: " + slowOnly,
 	"heartbeat-aborts-transfer":   "a snapshot of the tests is one message, and there is no transfer to abort",
 	"only-latest-answer":          "a round trip of the tests is far shorter than a heartbeat interval: the latest reply is the only one",
+	"early-reply-unsynced":        noEarly,
+	"early-reply-new-term":        noEarly,
+	"early-reply-new-identity":    noEarly,
+	"early-reply-new-commit":      noEarly,
+	"early-during-state-write":    noEarly,
+	"heartbeat-waits-for-disk":    noEarly,
+	"overtaking-reply-resends":    noEarly,
+	"read-waits-for-entries":      noEarly,
+	"applies-uncommitted":         noEarly,
+	"applies-unstored-change":     noEarly,
+	"volatile-waits-for-disk":     noEarly,
+	"snapshot-beyond-log":         noEarly,
+	"commits-other-entry":         noEarly,
+	"commit-waits-for-follower":   noEarly,
+	"commits-beyond-own-disk":     noEarly,
+	"read-joins-sent-round":       noService,
 	"members-from-config":         noMembers,
 	"stands-unapplied":            noMembers,
 	"change-before-commit":        noMembers,
