@@ -251,7 +251,7 @@ func (s *Server) findLeader(own status, invited []status) (leader status, err er
 			"its directories for good, recover from the one with the most recent log, but read docs/recover.md first", describe(found))
 	}
 	return leader, fmt.Errorf("%w: %s: if one has run here, "+checkVolume+", start its members, and check the peers and certificates. "+
-		"Only for a new cluster, run init once", errNoCluster, cmp.Or(describe(found), "it has no other peers"))
+		"If you import, restore or recover data, start the server that has it. Only for a new cluster without data, run init once", errNoCluster, cmp.Or(describe(found), "it has no other peers"))
 }
 
 // checkVolume is the first advice to an empty server.

@@ -43,7 +43,8 @@ func (d Dir) Staging() Dir { return Dir(filepath.Join(string(d), "restore.part")
 // It is an error if there is none, but other files show that there was a log.
 func (d Dir) HasLog() (bool, error) {
 	if staging, err := os.Lstat(string(d.Staging())); err == nil && staging.IsDir() {
-		return false, fmt.Errorf("a restore into %s is running or was interrupted: if it was interrupted, keep the backup and restore it into a new directory", d)
+		return false, fmt.Errorf("a restore or an import into %s is running or was interrupted: "+
+			"if it was interrupted, keep its source, and repeat it into a new directory", d)
 	}
 	top, topErr := names(string(d))
 	log, logErr := names(d.Log())

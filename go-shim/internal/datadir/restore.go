@@ -45,7 +45,7 @@ func (d Dir) Fill(id uint64, seed func(raft.Config, raft.Storage) error) error {
 	}
 	for _, entry := range entries {
 		if entry.Name() != "lost+found" && !isAside(entry) {
-			return fmt.Errorf("%s is not empty, it has %q: restore into a new directory, "+
+			return fmt.Errorf("%s is not empty, it has %q: restore or import into a new directory, "+
 				"or stop its server and move its files into a new subdirectory whose name begins with %s", d, entry.Name(), asidePrefix)
 		}
 	}
