@@ -86,7 +86,7 @@ func TestProtocol(t *testing.T) {
 		{open, []string{"GET \"n\r\n"}, "-ERR Protocol error: unbalanced quotes in request "},
 		{open, []string{strings.Repeat("PING ", 1000) + "\r\n"}, "-ERR Protocol error: a line exceeds the limit of 4 KiB "},
 		{open, []string{"ONCE c 1 ONCE c 2 INCR n\r\n"}, "-ERR ONCE takes a client name of at most 4 KiB, a number, and a command on keys other than a script "},
-		{open, []string{"RAFT\r\nRAFT ADD 4\r\n"}, strings.Repeat("-ERR syntax error: use RAFT MEMBERS, RAFT REMOVE address, RAFT DEMOTE address, RAFT LEADER address, RAFT ADD address address clients-address or RAFT CLOCK ", 2)},
+		{open, []string{"RAFT\r\nRAFT ADD 4\r\n"}, strings.Repeat("-ERR syntax error: use RAFT MEMBERS, RAFT REMOVE id, RAFT DEMOTE address, RAFT LEADER address, RAFT ADD address address clients-address or RAFT CLOCK ", 2)},
 		{open, []string{"CLIENT SETINFO LIB-NAME go\r\nCLIENT SETINFO lib-ver \"1 2\"\r\nCLIENT SETINFO x y\r\n"},
 			"+OK -ERR lib-ver cannot contain spaces, newlines or special characters. -ERR Unrecognized option 'x' "},
 		{open, []string{"CLIENT NO-EVICT on\r\nCLIENT NO-TOUCH off\r\nCLIENT REPLY ON\r\nCLIENT TRACKING off\r\nCLIENT UNPAUSE\r\nCONFIG RESETSTAT\r\n"}, strings.Repeat("+OK ", 6)},

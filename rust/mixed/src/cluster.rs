@@ -145,7 +145,7 @@ impl Cluster {
         self.conditions = Conditions {
             sides: pick(rng, &partitions),
             loss_percent: pick(rng, &[0, 3, 20]),
-            write_every_ms: std::array::from_fn(|_| pick(rng, &[1, 1, 2, 8])),
+            write_every_ms: std::array::from_fn(|_| pick(rng, &[1, 1, 2, 8, 30])),
             apply_every_ms: std::array::from_fn(|_| pick(rng, &[1, 1, 4, 25])),
         };
     }

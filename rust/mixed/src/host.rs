@@ -1,6 +1,7 @@
 //! The host of one server. The parent module selects the core.
 
-use super::raft::{Apply, Config, Index, Outgoing, Payload, Raft, ReceiveError, Restored, Role};
+use super::DECLARE_VOLATILE;
+use super::raft::{Apply, Config, Delivery, Index, Outgoing, Payload, Raft, ReceiveError, Restored, Role};
 use super::testhost::{Batch, Disk, Step};
 use crate::history::History;
 use crate::server::{Input, Packet, Server, Settings, decode, encode};
@@ -38,6 +39,10 @@ pub fn start(settings: Settings, disk: Option<&[u8]>, seed: u64, now_ms: u64) ->
     };
     let mut raft = Raft::restore(config, stored.clone(), now_ms).expect("each core starts on the other's disk");
     raft.enable_change_decisions().expect("nothing is applied yet");
+    // The network does not keep any of these promises, which must cost only time.
+    let deliveries = [Delivery::BestEffort, Delivery::Ordered, Delivery::Reported];
+    raft.set_delivery(deliveries[(seed >> 16) as usize % deliveries.len()]);
+    DECLARE_VOLATILE(&mut raft, seed >> 8 & 1 == 1);
     Box::new(Host {
         settings,
         raft,
@@ -98,10 +103,10 @@ impl Server for Host {
 
 impl Host {
     fn take_work(&mut self, now_ms: u64) -> Vec<Outgoing> {
+        let mut sent = self.raft.take_early(now_ms);
         let Some(mut batch) = Batch::take(&mut self.raft, now_ms) else {
-            return self.raft.take_early(now_ms);
+            return sent;
         };
-        let mut sent = Vec::new();
         while let Step::SendEarly(packet) = batch.step() {
             sent.push(packet);
         }

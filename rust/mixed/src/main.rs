@@ -14,11 +14,13 @@ use history::Counts;
 #[path = "."]
 mod current {
     use {pontoon_core as raft, pontoon_testhost as testhost};
+    const DECLARE_VOLATILE: fn(&mut raft::Raft, bool) = raft::Raft::set_volatile_state_machine;
     pub mod host;
 }
 #[path = "."]
 mod released {
     use {released_core as raft, released_testhost as testhost};
+    const DECLARE_VOLATILE: fn(&mut raft::Raft, bool) = |_, _| {};
     #[allow(clippy::duplicate_mod)]
     pub mod host;
 }

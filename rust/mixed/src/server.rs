@@ -16,7 +16,7 @@ pub trait Server {
 
 pub enum Input {
     Tick,
-    /// Starts a batch of work, or sends what need not wait for the one in progress.
+    /// Sends what need not wait for a batch, and starts one unless another is in progress.
     TakeWork,
     FinishWork,
     Apply,

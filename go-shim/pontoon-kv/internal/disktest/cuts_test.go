@@ -8,6 +8,7 @@ import (
 	"os"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // scenario is something during which the power is cut.
@@ -25,6 +26,7 @@ var scenarios = []scenario{
 	{"segments", "", 6, startOne, func(m *machine) { m.write(8, 6<<20) }, restart(1)},
 	{"three", "", 5, func(m *machine) { m.bootstrap(mnt, 3) }, writeWithACatchUp, restart(3)},
 	{"burst", "ext4", 8, func(m *machine) { m.bootstrap(mnt, 3) }, func(m *machine) { m.burst(8, 1<<20) }, restart(3)},
+	{"slow-leader", "ext4", 8, startWithASlowLeader, writeAcrossTheLeadersCrash, restart(3)},
 	{"join", "", 6, makeBackup, joinFromSnapshot, checkJoined},
 	{"backup", "", 4, makeBackup, func(m *machine) { m.kv("backup", clients(0), mnt+"/backup") }, checkBackup},
 	{"restore", "", 8, makeBackup, func(m *machine) { m.kv("restore", scratch+"/backup", mnt+"/new/parent/0") }, checkRestore},
@@ -83,9 +85,9 @@ func restart(size int) func(*machine, cut) {
 }
 
 func startWithoutSyncs(m *machine) {
-	m.fake = "fdatasync"
+	m.fault = "retval=0"
 	startOne(m)
-	m.fake = ""
+	m.fault = ""
 }
 
 func expectLoss(m *machine, c cut) {
@@ -114,6 +116,32 @@ func writeWithACatchUp(m *machine) {
 	m.expect(m.written)
 	m.write(10, 5000)
 }
+
+// startWithASlowLeader delays the syncs of the first server, which creates the cluster and so leads it.
+func startWithASlowLeader(m *machine) {
+	m.fault = "delay_enter=400ms"
+	m.start(mnt, 0, 3)
+	m.fault = ""
+	m.bootstrap(mnt, 3)
+}
+
+// writeAcrossTheLeadersCrash ends the leader while it has acknowledged writes that it has not even begun to save.
+func writeAcrossTheLeadersCrash(m *machine) {
+	began := time.Now()
+	for range 20 {
+		m.must(errorOf(call(0, "SET", m.written, m.written)))
+		m.written++
+		m.mark("write")
+	}
+	if took := time.Since(began); took >= 20*400*time.Millisecond {
+		m.Fatalf("the writes took %v, so they have waited for the leader's disk", took)
+	}
+	m.stop(0, syscall.SIGKILL)
+	m.startAll(mnt, 3)
+	m.expect(m.written)
+}
+
+func errorOf(_ any, err error) error { return err }
 
 func joinFromSnapshot(m *machine) {
 	m.kv("snapshot", clients(0))

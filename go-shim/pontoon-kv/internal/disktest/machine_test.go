@@ -46,7 +46,7 @@ type machine struct {
 	loop    string // the device below the one that injects faults
 	servers map[int]*server
 	flags   []string // for the servers
-	fake    string   // a system call that does nothing in the servers
+	fault   string   // what strace does to each fdatasync of the servers that start
 	written int      // the number of acknowledged writes
 	mark    func(event string)
 }

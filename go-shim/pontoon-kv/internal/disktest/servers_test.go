@@ -33,8 +33,8 @@ func (m *machine) kv(args ...string) {
 func (m *machine) start(parent string, i, size int) {
 	peers := strings.Join([]string{listen(0), listen(1), listen(2)}[:size], ",")
 	args := []string{"pontoon-kv", "-data", fmt.Sprint(parent, "/", i), "-listen", listen(i), "-clients", clients(i), "-peers", peers, "-insecure"}
-	if m.fake != "" {
-		tracer := fmt.Sprintf("strace -D -f --seccomp-bpf -o /dev/null -e trace=%s -e inject=%[1]s:retval=0", m.fake)
+	if m.fault != "" {
+		tracer := "strace -D -f --seccomp-bpf -o /dev/null -e trace=fdatasync -e inject=fdatasync:" + m.fault
 		args = append(strings.Fields(tracer), args...)
 	}
 	log, err := os.Create(logFile(i))
