@@ -47,6 +47,34 @@ func TestAcknowledgedCommandsSurviveACrashOfAllServersBeforeTheLeadersSave(t *te
 	})
 }
 
+func TestShutdownSavesTheAcknowledgedCommands(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader := c.applyAhead(5)
+		applied := c.Nodes[leader].State().AppliedIndex
+		c.must(c.Nodes[leader].Shutdown(c.Context()))
+		if stored, err := c.Stores[leader].Load(); err != nil || uint64(len(stored.Entries)) < applied {
+			c.Errorf("the storage has %d of %d entries, %v", len(stored.Entries), applied, err)
+		}
+	})
+}
+
+func TestSnapshotOnASlowDiskDelaysNoCall(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader := c.applyAhead(5)
+		snapshot := concurrently(1, func(int) error { _, err := c.Nodes[leader].TakeSnapshot(c.Context()); return err })
+		for range 50 {
+			began := time.Now()
+			c.write(leader, 1, 1)
+			c.must(c.Nodes[leader].Read(c.Context()))
+			if took := time.Since(began); took > 10*time.Millisecond {
+				c.Fatalf("a write and a read take %v", took)
+			}
+			time.Sleep(longSave / 10)
+		}
+		c.must(errors.Join(snapshot()...))
+	})
+}
+
 func TestDurableFSMWaitsForTheSave(t *testing.T) {
 	runBulk(t, bulkOptions{isDurable: true}, func(c *bulk) {
 		leader, _, _ := c.roles()

@@ -50,17 +50,13 @@ func TestLeaderLogsItsSlowDiskOnceIfTheOthersAreFast(t *testing.T) {
 	const fast, slow = 2 * time.Millisecond, 400 * time.Millisecond
 	for _, row := range []struct {
 		leader, first, second time.Duration
-		keepsState            bool // otherwise the leader's disk delays no write
 		lines                 int
-	}{
-		{slow, fast, fast, true, 1}, {slow, fast, fast, false, 0}, {slow, slow, fast, true, 0},
-		{slow, slow / 2, slow / 2, true, 0}, {fast, slow, slow, true, 0}, {fast, 0, 0, true, 0},
-	} {
+	}{{slow, fast, fast, 1}, {slow, slow, fast, 0}, {slow, slow / 2, slow / 2, 0}, {fast, slow, slow, 0}, {fast, 0, 0, 0}} {
 		rafttest.Run(t, 3, func(c *rafttest.Cluster) {
 			var log bytes.Buffer
 			logger := slog.New(slog.NewTextHandler(&log, nil))
 			c.New = func(config raft.Config) (*raft.Node, error) {
-				config.Logger, config.NoSnapshotRestoreOnStart = logger, row.keepsState
+				config.Logger = logger
 				return raft.New(config, &journal{}, c.Stores[config.ID], c.Network.Endpoint(config.ID))
 			}
 			c.StartAll()
