@@ -108,8 +108,9 @@ static void arguments(void) {
     CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_set_delivery(node, 3));
     check_error(node, "delivery is 3: use a PONTOON_DELIVERY constant");
     CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_set_tick_driven(node, 2));
-    CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_set_volatile_state_machine(node, 2));
     check_error(node, "tick_driven is 2: use 0 or 1");
+    CHECK_STATUS(PONTOON_ERR_CONFIG, pontoon_set_volatile_state_machine(node, 2));
+    check_error(node, "is_volatile is 2: use 0 or 1");
     CHECK_STATUS(PONTOON_ERR_NULL, pontoon_start(node, 0, NULL, 1, NULL, NULL));
     check_error(node, "command is NULL");
     CHECK_STATUS(PONTOON_ERR_NULL, pontoon_receive(node, 0, 0, NULL, 1, NULL));
