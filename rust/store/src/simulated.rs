@@ -49,6 +49,7 @@ struct Medium {
     freed: BTreeSet<usize>,
     written_bytes: usize,
     syncs: usize,
+    lookups: usize,
     is_cache_pinned: bool,
 }
 
@@ -167,6 +168,11 @@ impl Disk {
     /// The number of completed syncs, of files and of the directory.
     pub fn syncs(&self) -> usize {
         self.0.borrow().syncs
+    }
+
+    /// How often a file's fingerprint was requested.
+    pub fn lookups(&self) -> usize {
+        self.0.borrow().lookups
     }
 
     /// How many sectors have changed since they were synced.
@@ -340,6 +346,11 @@ impl Folder for Disk {
 
     fn name(&self) -> String {
         "disk".into()
+    }
+
+    fn fingerprint(&self, _name: &str) -> io::Result<[u64; 3]> {
+        self.0.borrow_mut().lookups += 1;
+        Ok([0; 3])
     }
 
     fn files(&self) -> io::Result<Vec<String>> {

@@ -30,16 +30,21 @@ impl<F: Folder> Store<F> {
             return Ok(());
         }
         let (bytes, is_last_record) = (self.segment_bytes, room < margin);
+        if self.has_next_file && !is_last_record {
+            return Ok(());
+        }
         let new = self.usable_new_file(bytes);
         let file = self.reusable_file(bytes);
         let file = file.or(new.filter(|new| new.is_name_durable).map(|new| new.segment.at.file));
+        let has_new_file = new.is_some();
+        self.has_next_file = file.is_some();
         if (file.is_some() && !is_last_record) || self.find_files().is_err() {
             return Ok(());
         }
-        match (file, new) {
-            (None, None) => drop(self.create_file(bytes)),
-            (None, Some(_)) => self.sync_new_name()?,
-            (Some(file), _) => {
+        match file {
+            None if has_new_file => self.sync_new_name()?,
+            None => drop(self.create_file(bytes)),
+            Some(file) => {
                 let (mut draft, first) = (self.manifest(self.unneeded_segments()), self.next);
                 draft.segments.push(SegmentAt { first, file, bytes });
                 self.draft = draft.write_draft(&self.folder).ok().map(|()| draft);
@@ -98,6 +103,7 @@ impl<F: Folder> Store<F> {
         self.share_segments();
         self.prepared = if reused.is_some() { bytes } else { 0 };
         self.end = 0;
+        self.has_next_file = false;
         self.is_manifest_stale = true;
         Ok(())
     }

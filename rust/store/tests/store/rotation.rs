@@ -55,6 +55,21 @@ fn no_save_makes_more_than_two_syncs() {
     }
 }
 
+/// The search reads the extents of all groups, which takes a millisecond in a long log of many groups.
+#[test]
+fn the_next_file_is_not_searched_in_every_save() {
+    let disk = Disk::default();
+    let mut store = Store::open_in(disk.clone(), OPTIONS).unwrap();
+    let mut searches = 0;
+    for index in 1..2000 {
+        let before = disk.lookups();
+        try_save(&mut store, 1, &command(index, 10)).unwrap();
+        searches += usize::from(disk.lookups() - before > 1); // every save checks the last segment
+    }
+    let segments = disk.content().len();
+    assert!((1..=4 * segments).contains(&searches), "{searches} searches");
+}
+
 #[test]
 fn a_power_cut_at_any_step_of_a_preparation_loses_nothing() {
     for operations in 1..200 {
