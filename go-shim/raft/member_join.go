@@ -57,6 +57,10 @@ func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
 	if err := self.checkData(); err != nil {
 		return err
 	}
+	// The first entry shows whether this server was bootstrapped as a cluster of its own.
+	if err := n.WaitApplied(ctx, min(n.State().CommitIndex, 1)); err != nil {
+		return err
+	}
 	var cause error
 	isLogged := false
 	for hasAsked := false; ; hasAsked = true {
