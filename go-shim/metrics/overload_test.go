@@ -21,8 +21,10 @@ func TestWaitingIsNotCountedAsRejecting(t *testing.T) {
 		c.StartAll()
 		leader := c.Leader()
 		time.Sleep(time.Second)
-		c.Stores[leader.State().ID].SetDelay(time.Second)
-		for range 3 { // requests overtake a Save only after a while, so the last one waits
+		for _, store := range c.Stores {
+			store.SetDelay(time.Second)
+		}
+		for range 3 {
 			go leader.Propose(c.Context(), make([]byte, 1<<20))
 			synctest.Wait()
 		}
