@@ -85,6 +85,34 @@ func TestNewRejectsDataThatNoLogHasProduced(t *testing.T) {
 	}
 }
 
+func TestNewRejectsDataThatReplacedASyncedState(t *testing.T) {
+	runLedgers(t, 1, nil, func(c *ledgers) {
+		c.write(1, 1)
+		_, err := c.Nodes[1].TakeSnapshot(c.Context())
+		c.must(err)
+		for range 2 { // after the Sync of that snapshot, and after the Sync of a Restore
+			c.Crash(1)
+			c.fsms[1] = database(0, "only", "copy")
+			c.rejects(1, raft.ErrNotEmpty, "raft.Import")
+			c.fsms[1] = &ledger{}
+			c.Start(1)
+			c.agree()
+		}
+		c.Crash(1)
+		c.fsms[1] = &ledger{}
+		c.fsms[1].fail("Restore", errors.New("interrupted"))
+		if node, err := raft.New(c.config(1), c.fsms[1], c.Stores[1], c.Network.Endpoint(1)); err == nil {
+			<-node.Done()
+			node.Close()
+		}
+		if restores := c.fsms[1].count().restores; restores != 1 {
+			c.Fatalf("%d calls of Restore were interrupted", restores)
+		}
+		c.Start(1)
+		c.agree()
+	})
+}
+
 // Releases before 0.4.0 ran on a preloaded FSM, whose index is still 0 if a crash has lost its commands.
 func TestPreloadedServerThatHasAppliedACommandStarts(t *testing.T) {
 	runLedgers(t, 1, nil, func(c *ledgers) {
