@@ -1,11 +1,13 @@
 package main
 
 import (
+	"bytes"
 	"errors"
-	"hash/maphash"
 	"os"
+	"slices"
 	"time"
 
+	"pontoon.dev/go-shim/pontoon-kv/internal/script"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -19,9 +21,8 @@ const holdMax = 2 * pipelineGap
 type fence struct {
 	raisedAt time.Time
 	cause    error // of the first rejected write
-	// advice is the same for all rejected commands. A client would repeat them concurrently if it named different servers.
+	// advice names the same server as the reply to that write. A client repeats commands on different servers concurrently.
 	advice    advice
-	onlyWrite uint64    // the digest of the rejected write, if it is the only one and idempotent; otherwise 0
 	heldSince time.Time // the replies wait for a pause in the input; zero if they do not
 }
 
@@ -29,47 +30,40 @@ func (f *fence) isRaised() bool { return !f.raisedAt.IsZero() }
 
 func (f *fence) lower() { *f = fence{} }
 
-// noteFailure raises the fence if the client may repeat a write among the commands that have failed with err.
-func (c *connection) noteFailure(err error, commands ...[][]byte) {
-	f := &c.fence
-	if isOutcomeUnknown(err) || errors.Is(err, errNoClusterID) {
-		return
-	}
-	for _, args := range commands {
-		switch {
-		case !lookup(args[0]).has(writes | runsScript):
-		case f.isRaised():
-			f.onlyWrite = 0
-		default:
-			*f = fence{raisedAt: time.Now(), cause: err, advice: c.server.adviceFor(err), onlyWrite: idempotentDigest(args)}
-		}
-	}
-}
-
-// rejection is the reply to a command on the database that has failed.
-func (c *connection) rejection(args [][]byte, err error) reply {
+// noteFailure returns the advice for commands on the database that have failed with err. It raises the fence if the
+// client may repeat a write among them.
+func (c *connection) noteFailure(err error, commands ...[][]byte) advice {
 	if c.fence.isRaised() {
-		return c.fence.advice.replyTo(args)
+		return c.fence.advice
 	}
-	return c.server.rejection(args, err)
+	first := c.server.adviceFor(err)
+	mayBeRepeated := !isOutcomeUnknown(err) && !errors.Is(err, errNoClusterID)
+	if mayBeRepeated && slices.ContainsFunc(commands, c.server.mayWrite) {
+		c.fence = fence{raisedAt: time.Now(), cause: err, advice: first.forLaterCommands()}
+	}
+	return first
 }
 
-// noteNext lowers the fence if the next command is the only rejected write again. No later read can then miss it.
-func (f *fence) noteNext(args [][]byte) {
-	if f.onlyWrite != 0 && f.onlyWrite == idempotentDigest(args) {
-		f.lower()
+// forLaterCommands keeps only the code of an error, because its cause may have ended by then.
+func (a advice) forLaterCommands() advice {
+	if a.movedTo != "" {
+		return a
 	}
+	code, _, _ := bytes.Cut(a.problem.data, []byte(" "))
+	return advice{problem: failure("%s an earlier write on this connection was rejected, so this command was not executed: try again", code)}
 }
 
-var digestSeed = maphash.MakeSeed()
-
-// idempotentDigest identifies a write that has the same effect once and twice. It returns 0 for any other command.
-func idempotentDigest(args [][]byte) uint64 {
-	switch lookup(args[0]).name {
-	case "set", "setnx", "setex", "psetex", "mset", "del", "unlink", "once", "session":
-		return maphash.Bytes(digestSeed, appendCommands(nil, [][][]byte{args}))
+// mayWrite reports false only for a command that cannot change the database on any server.
+func (s *server) mayWrite(args [][]byte) bool {
+	switch cmd := lookup(args[0]); cmd.name {
+	case "eval":
+		return !script.HasNoWritesFlag(args[1])
+	case "evalsha":
+		program := s.scripts.cache.Find(lower(args[1]))
+		return program == nil || !program.NoWrites
+	default:
+		return cmd.has(writes)
 	}
-	return 0
 }
 
 // checkFence returns the error for a command on the database that must not be executed.

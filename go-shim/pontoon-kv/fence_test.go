@@ -3,6 +3,8 @@ package main
 import (
 	"bufio"
 	"context"
+	"crypto/sha1"
+	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -75,7 +77,7 @@ func TestNoCommandOvertakesARejectedWrite(t *testing.T) {
 	writes := []string{"SET k 1", "INCR k", "MULTI; SET k 1; EXEC", "EVAL return(1) 0", "MULTI; EVAL return(1) 0; EXEC", "SET k 1; SET j 1"}
 	later := []string{
 		"EXISTS k", "PING; DBSIZE", "SCAN 0", "MULTI; EXISTS k; EXEC", "EVAL_RO return(1) 0", "WATCH k",
-		"INCR k", "SET k 2", "MULTI; SET k 2; EXEC", "SESSION",
+		"INCR k", "SET k 1", "SET k 1; EXISTS k", "SET k 2", "MULTI; SET k 2; EXEC", "SESSION",
 	}
 	for _, isLeaderLater := range []bool{false, true} {
 		simulate(t, 0, func(c simulated) {
@@ -144,7 +146,7 @@ func TestCommandsBehindARejectedWriteGetItsAdvice(t *testing.T) {
 				conn := &connection{server: c.servers[node]}
 				conn.noteFailure(cause, write)
 				err := conn.checkFence()
-				if got := conn.rejection(read, err); err == nil || !strings.HasPrefix(string(got.data), want) {
+				if got := conn.noteFailure(err, read).replyTo(read); err == nil || !strings.HasPrefix(string(got.data), want) {
 					c.Errorf("behind %s, a read gets %q, %v", want, got.data, err)
 				}
 			}
@@ -172,6 +174,53 @@ func TestFollowerServesReadsOfOtherAndReusedConnections(t *testing.T) {
 	})
 }
 
+func TestOnlyACommandThatMayWriteRaisesTheFence(t *testing.T) {
+	const plain, noWrites = "return(1)", "#!lua flags=no-writes\nreturn(1)"
+	sum := func(source string) string { return fmt.Sprintf("%X", sha1.Sum([]byte(source))) }
+	simulate(t, 0, func(c simulated) {
+		node := c.someFollower()
+		for _, source := range []string{plain, noWrites} {
+			c.servers[node].scripts.cache.Load([]byte(source))
+		}
+		for command, mayWrite := range map[string]bool{
+			pack("EVAL_RO", plain, "0"):                false,
+			pack("EVALSHA_RO", sum("unknown"), "0"):    false,
+			pack("EVAL", noWrites+"--not cached", "0"): false,
+			pack("EVALSHA", sum(noWrites), "0"):        false,
+			pack("WATCH", "k"):                         false,
+			pack("EXISTS", "k"):                        false,
+			pack("EVAL", "#!lua\n"+plain, "0"):         true,
+			pack("EVALSHA", sum(plain), "0"):           true,
+			pack("EVALSHA", sum("unknown"), "0"):       true,
+			packAll("EVAL_RO return(1) 0; SET k 1"):    true,
+		} {
+			for _, commands := range []string{command, pack("MULTI") + command + pack("EXEC")} {
+				client := c.pipelineClient(node)
+				client.send(commands + pack("ECHO", "end"))
+				for <-client.lines != "end" {
+				}
+				if got := client.lastReply("EXISTS k"); isRedirect(got) != mayWrite {
+					c.Errorf("the read behind %q got %q", commands, got)
+				}
+			}
+		}
+	})
+}
+
+func TestFencedCommandDoesNotRepeatAnOldDiagnosis(t *testing.T) {
+	for _, later := range []string{"EXISTS k", "MULTI; INCR k", "MULTI; EXISTS k; EXEC", "WATCH k"} {
+		simulate(t, 0, func(c simulated) {
+			client := c.pipelineClient(c.someFollower())
+			if got := client.lastReply("INCR k"); !strings.HasPrefix(got, "-CLUSTERDOWN no leader is known") {
+				c.Errorf("the write got %q", got)
+			}
+			if got := client.lastReply(later); !strings.HasPrefix(got, "-CLUSTERDOWN an earlier write") {
+				c.Errorf("%q got %q", later, got)
+			}
+		})
+	}
+}
+
 func TestNewLeaderServesAFencedConnection(t *testing.T) {
 	simulate(t, 0, func(c simulated) {
 		node := c.someFollower()
@@ -180,8 +229,10 @@ func TestNewLeaderServesAFencedConnection(t *testing.T) {
 			client.lastReply("SET k 1")
 		}
 		c.makeLeader(node)
-		if got := repeating.lastReply("SET k 1; EXISTS k"); got != ":1" {
-			c.Errorf("the read behind the repeated write got %q", got)
+		// The same write may be the rest of the pipeline, until the client has waited for a reply.
+		const again = "SET k 1; EXISTS k"
+		if first, second := repeating.lastReply(again), repeating.lastReply(again); !isRedirect(first) || second != ":1" {
+			c.Errorf("the read behind the repeated write got %q, and then %q", first, second)
 		}
 		if first, second := reused.lastReply("INCR k"), reused.lastReply("INCR k"); !isRedirect(first) || second != ":2" {
 			c.Errorf("another command got %q, and then %q", first, second)
