@@ -17,7 +17,7 @@ func baseLibrary() map[string]builtin {
 		"gcinfo":     func(c call) int { return c.returnInteger(c.allocated >> 10) },
 		"type":       func(c call) int { return c.returnText(c.value(1).Type().String()) },
 		"rawequal":   func(c call) int { return c.returns(lua.LBool(c.value(1) == c.value(2))) },
-		"rawget":     func(c call) int { return c.returns(rawGet(c.table(1), c.value(2))) },
+		"rawget":     func(c call) int { return c.returns(c.table(1).RawGet(c.value(2))) },
 		"rawset": func(c call) int {
 			c.store(c.table(1), c.value(2), c.value(3))
 			return c.returns(c.arg(1))
@@ -100,7 +100,7 @@ func next(c call) int {
 	if !c.isMissing(2) && !hasPosition(t, c.arg(2)) {
 		return c.raise(lua.LString("invalid key to 'next'"))
 	}
-	key, value := nextEntry(t, c.arg(2))
+	key, value := t.Next(c.arg(2))
 	if key == lua.LNil {
 		return c.returns(lua.LNil)
 	}

@@ -41,7 +41,7 @@ const (
 	stepsPerReading = 16
 	// longString is the length from which one step, such as a comparison, is slow enough for a reading of its own.
 	longString = 1 << 20
-	// arrayMax is the first index that even a list keeps in its hash part.
+	// arrayMax is the first index that a table keeps in its hash part. gopher-lua fills the array up to a lower one.
 	arrayMax = 1 << 14
 )
 

@@ -49,6 +49,7 @@ type execution struct {
 	hasCollected  bool
 	hasLongString bool
 
+	sparse     map[*lua.LTable]bool // an assignment has left a gap in their arrays
 	coroutines map[*lua.LState]*coroutine
 	running    *coroutine // nil outside of all coroutines
 }

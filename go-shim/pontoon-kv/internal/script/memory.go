@@ -175,6 +175,11 @@ func (c *census) addCode(code *lua.FunctionProto) {
 
 // dropUnreachable removes the machine's own references to garbage.
 func (c *census) dropUnreachable() {
+	for t := range c.sparse {
+		if !c.hasSeen(unsafe.Pointer(t)) {
+			delete(c.sparse, t)
+		}
+	}
 	for thread, co := range c.coroutines {
 		if !c.hasSeen(unsafe.Pointer(thread)) {
 			co.stop()

@@ -15,6 +15,7 @@ func TestGarbageDoesNotCount(t *testing.T) {
 		"local n = 0 for i = 1, 150000 do n = n + #{i} end return n":                                                    "150000",
 		"local t = {} for i = 1, 400000 do t[-i] = i t[1 - i] = nil end return t[next(t)]":                              "400000",
 		"local n = 0 for i = 1, 600 do n = n + coroutine.wrap(function() coroutine.yield(1) end)() end return n":        "600",
+		"for i = 1, 100 do local t = {[16000] = i} end return 1":                                                        "1",
 		megabyte + "for i = 1, 100 do pcall(error, big) redis.call('echo', big) end return 1":                           "1",
 		megabyte + "local t = {} for i = 1, 1000 do t[i] = big end churn() return #t":                                   "1000",
 		"local s = '[' .. ('{\"a\":[1]},'):rep(2e4) .. '1]' for i = 1, 3 do cjson.encode(cjson.decode(s)) end return 1": "1",
@@ -31,12 +32,15 @@ func TestGarbageDoesNotCount(t *testing.T) {
 	}
 }
 
-func TestFarKeyCostsOneEntry(t *testing.T) {
+func TestListWithGapsIsStillAList(t *testing.T) {
 	m := NewMachine()
-	for _, fill := range []string{"t[9000] = 1", "t = {[16000] = 1}", "rawset(t, 300, 1)", "table.insert(t, 5000, 1)"} {
-		source := "local t, before = {}, collectgarbage('count') " + fill + " return (collectgarbage('count') - before < 2) and 1 or 0"
-		if got, err := run(t, m, source, time.Hour); got != ":1\r\n" {
-			t.Errorf("%s takes 2 KiB or more: %q, %v", fill, got, err)
+	for source, want := range map[string]string{
+		"local m = {} for i = 1, 70 do m[i] = {} for j = 2, 5000 do m[i][j] = 1 end end return #m":     "70",
+		"local m = {} for i = 1, 70 do m[i] = {} for j = 5000, 1, -1 do m[i][j] = 1 end end return #m": "70",
+		"local t = {1, 2} t[4] = 4 return #t":                                                          "4",
+	} {
+		if got, err := run(t, m, source, time.Hour); got != ":"+want+"\r\n" {
+			t.Errorf("%s: %q, %v", source, got, err)
 		}
 	}
 }

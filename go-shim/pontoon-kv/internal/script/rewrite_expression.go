@@ -50,7 +50,7 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 		}
 		return r.number(x)
 	case *ast.AttrGetExpr:
-		return r.index(e)
+		e.Object, e.Key = r.single(e.Object), r.single(e.Key)
 	case *ast.FuncCallExpr:
 		r.noteConstant(e.Method)
 		e.Func, e.Receiver, e.Args = r.single(e.Func), r.single(e.Receiver), r.list(e.Args)
@@ -86,20 +86,6 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 		return r.operator(opClosure, e)
 	}
 	return e
-}
-
-// index leaves to gopher-lua only the keys that it is certain to find: strings, and 1, which is never in the hash part.
-func (r *rewriter) index(e *ast.AttrGetExpr) ast.Expr {
-	e.Object, e.Key = r.single(e.Object), r.single(e.Key)
-	_, isString := e.Key.(*ast.StringExpr)
-	switch x, _ := literal(e.Key); {
-	case isString || x == 1:
-		return e
-	case r.isLocal(e.Object):
-		return r.operator(opIndex+swapped, e.Key, e.Object)
-	default:
-		return r.operator(opIndex, e.Object, e.Key)
-	}
 }
 
 // arithmetic leaves to gopher-lua only what it computes as Lua 5.1 does. It rounds % and ^ differently, and its virtual

@@ -102,7 +102,7 @@ func (m *matcher) addReplacement(to *buffer, start, end int) {
 	case *lua.LFunction:
 		value = m.invoke(with, m.allCaptured(start, end)...)
 	case *lua.LTable:
-		value = m.index(with, m.captured(0, start, end))
+		value = m.thread.GetTable(with, m.captured(0, start, end))
 	default:
 		m.addTemplate(to, m.text(3), start, end)
 		return
