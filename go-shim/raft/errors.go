@@ -36,8 +36,9 @@ var (
 	// leadership before the command was applied. The command may still be committed.
 	//
 	// Propose returns it if a newer term begins or this server steps down before the command is committed.
-	// It also does so if this server's disk then hangs before it has the command, or if this server is restoring a snapshot an election timeout after it has stepped
-	// down. A forwarded command gets it if this server loses contact with that leader.
+	// It also does so if this server's disk then hangs before it has the command, or if this server is
+	// restoring a snapshot an election timeout after it has stepped down. A forwarded command gets it if
+	// this server loses contact with that leader.
 	ErrLeadershipLost = errors.New("raft: lost leadership before the command was applied")
 	// ErrOvertaken is returned by Propose if this server installed a snapshot that covers the
 	// command's index, and so cannot know the command's result. The command may or may not have been
