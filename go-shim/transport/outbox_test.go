@@ -2,6 +2,8 @@ package transport
 
 import (
 	"bytes"
+	"errors"
+	"io"
 	"net"
 	"runtime"
 	"syscall"
@@ -10,7 +12,7 @@ import (
 )
 
 // runningOutbox returns an outbox on a real socket with a small buffer, and the other end of that.
-func runningOutbox(t *testing.T) (o *outbox, receiver net.Conn, ended <-chan error) {
+func runningOutbox(t *testing.T, prepare ...func(*socket)) (o *outbox, receiver net.Conn, ended <-chan error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -26,7 +28,11 @@ func runningOutbox(t *testing.T) (o *outbox, receiver net.Conn, ended <-chan err
 	sender.(*net.TCPConn).SetWriteBuffer(16 << 10)
 	o, stop, result := newOutbox(nil), make(chan struct{}), make(chan error, 1)
 	t.Cleanup(func() { close(stop); sender.Close(); receiver.Close() })
-	go func() { result <- o.run(newSocket(sender), stop) }()
+	conn := newSocket(sender)
+	for _, change := range prepare {
+		change(socketOf(conn))
+	}
+	go func() { result <- o.run(conn, stop) }()
 	for !o.writeNow(frame{}) {
 		runtime.Gosched()
 	}
@@ -63,15 +69,13 @@ func TestFramesKeepTheirOrderWhenTheSocketFillsUp(t *testing.T) {
 
 // A dialer leaves its socket in blocking mode if it sets an option through TCPConn.File and File.Fd.
 func TestSenderDoesNotWaitForASocketInBlockingMode(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux is known to honor MSG_DONTWAIT in a send")
-	}
-	o, receiver, _ := runningOutbox(t)
-	var err error
-	_ = o.socket.raw.Control(func(fd uintptr) { err = syscall.SetNonblock(int(fd), false) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	o, receiver, _ := runningOutbox(t, func(s *socket) {
+		s.send = syscall.Write // as on macOS, which ignores MSG_DONTWAIT
+		var err error
+		if _ = s.raw.Control(func(fd uintptr) { err = syscall.SetNonblock(int(fd), false) }); err != nil {
+			t.Fatal(err)
+		}
+	})
 	defer receiver.Close() // the sender's Close waits for its blocked write
 	isFull := make(chan struct{})
 	go func() {
@@ -93,5 +97,32 @@ func TestFailureOfASendersWriteEndsTheOutbox(t *testing.T) {
 	}
 	if err := <-ended; err == nil {
 		t.Error("the outbox has ended without an error")
+	}
+}
+
+func TestNoByteIsRepeatedAfterAFailedPartialSend(t *testing.T) {
+	o, receiver, ended := runningOutbox(t, func(s *socket) {
+		s.send = func(fd int, b []byte) (int, error) {
+			if len(b) == frameHeader {
+				return sendNow(fd, b)
+			}
+			_, _ = sendNow(fd, b[:1])
+			return -1, syscall.ENOBUFS
+		}
+	})
+	o.writeNow(frame{body: []byte("x")})
+	arrived := make(chan int)
+	go func() {
+		n, _ := io.ReadFull(receiver, make([]byte, frameHeader+2))
+		arrived <- n
+	}()
+	select {
+	case n := <-arrived:
+		t.Fatalf("the connection has continued with %d bytes", n-frameHeader)
+	case err := <-ended:
+		o.conn.Close()
+		if n := <-arrived; !errors.Is(err, syscall.ENOBUFS) || n != frameHeader+1 {
+			t.Errorf("the outbox has ended with %v after %d bytes", err, n-frameHeader)
+		}
 	}
 }

@@ -11,21 +11,27 @@ import (
 // network. The socket keeps what the system does not take, until drain has written it.
 type socket struct {
 	*net.TCPConn
-	raw syscall.RawConn
+	raw  syscall.RawConn
+	send func(fd int, b []byte) (int, error)
 
 	mu         sync.Mutex
 	neverWaits bool
 	rest       []byte
+	failure    error // of a send, after which it is unknown how much has left
 }
 
 // newSocket leaves any other kind of connection as it is.
 func newSocket(conn net.Conn) net.Conn {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		if raw, err := tcp.SyscallConn(); err == nil {
-			return &socket{TCPConn: tcp, raw: raw}
+			return &socket{TCPConn: tcp, raw: raw, send: sendNow}
 		}
 	}
 	return conn
+}
+
+func sendNow(fd int, b []byte) (int, error) {
+	return syscall.SendmsgN(fd, b, nil, nil, syscall.MSG_DONTWAIT)
 }
 
 // socketOf returns the socket below a connection, or nil.
@@ -44,6 +50,9 @@ func (s *socket) stopWaiting() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.neverWaits = true
+	// The program's dialer or listener may have left the socket in blocking mode, as File.Fd does. On macOS, a send then
+	// waits despite MSG_DONTWAIT.
+	_ = s.raw.Control(func(fd uintptr) { s.failure = syscall.SetNonblock(int(fd), true) })
 }
 
 // Write implements io.Writer. After stopWaiting it leaves every failure to drain, because TLS cannot continue after one.
@@ -55,9 +64,12 @@ func (s *socket) Write(b []byte) (int, error) {
 	}
 	defer s.mu.Unlock()
 	written := 0
-	if len(s.rest) == 0 {
-		// The flag is for a socket that the program's dialer or listener has left in blocking mode, as File.Fd does.
-		_ = s.raw.Control(func(fd uintptr) { written, _ = syscall.SendmsgN(int(fd), b, nil, nil, syscall.MSG_DONTWAIT) })
+	if len(s.rest) == 0 && s.failure == nil {
+		var err error
+		_ = s.raw.Control(func(fd uintptr) { written, err = s.send(int(fd), b) })
+		if err != nil && err != syscall.EAGAIN && err != syscall.EINTR { // on macOS, ENOBUFS can follow a partial send
+			s.failure = &net.OpError{Op: "write", Net: "tcp", Addr: s.RemoteAddr(), Err: err}
+		}
 	}
 	s.rest = append(s.rest, b[max(written, 0):]...)
 	return len(b), nil
@@ -74,6 +86,9 @@ func (s *socket) drain() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.rest) > 0 {
+		if s.failure != nil {
+			return s.failure
+		}
 		rest := s.rest
 		s.mu.Unlock()
 		_, err := s.TCPConn.Write(rest)
