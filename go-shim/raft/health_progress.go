@@ -80,9 +80,8 @@ func (r *replica) noteLeader() {
 }
 
 // noteReadRequest records the time of request reads.id, and forgets those too old to be evidence.
-func (r *replica) noteReadRequest() {
-	h, now := &r.health, r.timer.elapsed
-	expired, _ := slices.BinarySearch(h.requestedAt, now-evidenceTimeouts*r.electionTimeout)
+func (h *healthState) noteReadRequest(now, electionTimeout time.Duration) {
+	expired, _ := slices.BinarySearch(h.requestedAt, now-evidenceTimeouts*electionTimeout)
 	h.requestedAt = append(slices.Delete(h.requestedAt, 0, expired), now)
 }
 

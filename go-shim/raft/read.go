@@ -155,7 +155,7 @@ func (r *replica) requestReadIndex() {
 		rs.requested, rs.next = append(rs.requested, group), nil
 		rs.follow = alarmIn(now, (r.timer.elapsed-rs.requested[0].requestedAt)/readsPerRoundTrip)
 	}
-	r.noteReadRequest()
+	r.health.noteReadRequest(r.timer.elapsed, r.electionTimeout)
 	step, err := r.core.Read(now, rs.id)
 	if err != nil {
 		r.fail(err)

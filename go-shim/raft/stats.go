@@ -147,8 +147,9 @@ func (n *Node) Stats() Stats {
 	}
 	if stats.Role == Leader {
 		peers, _ := r.core.Peers()
+		now := time.Since(r.timer.started)
 		for _, p := range peers {
-			stats.Peers = append(stats.Peers, Peer{ID: p.ID, MatchIndex: p.Match, IsActive: p.Active, NeedsSnapshot: p.Mode == core.Snapshots, Silence: r.silence(p.ID)})
+			stats.Peers = append(stats.Peers, Peer{ID: p.ID, MatchIndex: p.Match, IsActive: p.Active, NeedsSnapshot: p.Mode == core.Snapshots, Silence: r.links.silence(p.ID, now)})
 		}
 	}
 	stats.Voters, stats.ReplyingVoters = r.countVoters(stats.Peers)
