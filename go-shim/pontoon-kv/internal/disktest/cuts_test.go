@@ -85,7 +85,7 @@ func restart(size int) func(*machine, cut) {
 }
 
 func startWithoutSyncs(m *machine) {
-	m.fault = "retval=0"
+	m.fault = "fdatasync:retval=0"
 	startOne(m)
 	m.fault = ""
 }
@@ -119,7 +119,7 @@ func writeWithACatchUp(m *machine) {
 
 // startWithASlowLeader delays the syncs of the first server, which creates the cluster and so leads it.
 func startWithASlowLeader(m *machine) {
-	m.fault = "delay_enter=400ms"
+	m.fault = "fdatasync:delay_enter=400ms"
 	m.start(mnt, 0, 3)
 	m.fault = ""
 	m.bootstrap(mnt, 3)

@@ -15,20 +15,20 @@ import (
 type failure struct {
 	before   []int // the sizes of earlier writes, after the 100 kB that follow each start
 	size     int
-	fake     string // without fallocate, a server leaves the blocks as if it had been killed
+	fault    string // without fallocate, a server leaves the blocks as if it had been killed
 	isMapped bool   // another process maps the log, so that it cannot be evicted
 }
 
 // The short run takes the first two.
 var failures = []failure{
-	{before: []int{900_000}, size: 60_000, fake: "fallocate"},
+	{before: []int{900_000}, size: 60_000, fault: "fallocate:retval=0"},
 	{before: []int{900_000}, size: 60_000, isMapped: true},
 	{size: 100},
 	{before: []int{3000}, size: 5000},
 	{before: []int{940_000}, size: 20_000},
 	{before: []int{850_000}, size: 400_000},
 	{before: []int{1_200_000}, size: 100},
-	{before: []int{1_200_000}, size: 300_000, fake: "fallocate"},
+	{before: []int{1_200_000}, size: 300_000, fault: "fallocate:retval=0"},
 	{before: []int{1_200_000}, size: 4096, isMapped: true},
 	{size: 9 << 20},                                 // begins a segment
 	{before: []int{9 << 20, 8 << 20}, size: 60_000}, // after two changes of segment
@@ -46,7 +46,7 @@ func TestFailedSync(t *testing.T) {
 
 func (m *machine) survive(failures []failure, size int) {
 	m.flags = []string{"-snapshot-bytes", "4MiB"}
-	m.fake = failures[0].fake
+	m.fault = failures[0].fault
 	m.format()
 	m.bootstrap(mnt, size)
 	resume := func() {
@@ -64,7 +64,7 @@ func (m *machine) survive(failures []failure, size int) {
 			m.mount()
 			remounts++
 		}
-		m.fake = failures[(i+1)%len(failures)].fake
+		m.fault = failures[(i+1)%len(failures)].fault
 		resume()
 		unmap()
 		if i%4 == 1 || i == len(failures)-1 { // starts are slow, and a later cut exposes the same loss

@@ -46,7 +46,7 @@ type machine struct {
 	loop    string // the device below the one that injects faults
 	servers map[int]*server
 	flags   []string // for the servers
-	fault   string   // what strace does to each fdatasync of the servers that start
+	fault   string   // what strace injects into the servers that start, as SYSCALL:EFFECT
 	written int      // the number of acknowledged writes
 	mark    func(event string)
 }

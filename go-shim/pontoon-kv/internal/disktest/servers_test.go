@@ -34,7 +34,8 @@ func (m *machine) start(parent string, i, size int) {
 	peers := strings.Join([]string{listen(0), listen(1), listen(2)}[:size], ",")
 	args := []string{"pontoon-kv", "-data", fmt.Sprint(parent, "/", i), "-listen", listen(i), "-clients", clients(i), "-peers", peers, "-insecure"}
 	if m.fault != "" {
-		tracer := "strace -D -f --seccomp-bpf -o /dev/null -e trace=fdatasync -e inject=fdatasync:" + m.fault
+		systemCall, _, _ := strings.Cut(m.fault, ":")
+		tracer := fmt.Sprintf("strace -D -f --seccomp-bpf -o /dev/null -e trace=%s -e inject=%s", systemCall, m.fault)
 		args = append(strings.Fields(tracer), args...)
 	}
 	log, err := os.Create(logFile(i))
