@@ -7,6 +7,7 @@ package timers
 import (
 	"cmp"
 	"go/ast"
+	"go/token"
 	"go/types"
 	"slices"
 )
@@ -123,10 +124,38 @@ func (u *uses) read(n ast.Node) {
 		}
 	case *ast.KeyValueExpr:
 		u.assign(n.Key, n.Value)
+	case *ast.CompositeLit:
+		u.assignByPosition(n)
+	case *ast.UnaryExpr:
+		if n.Op == token.AND {
+			u.holdsOther[u.holder(n.X)] = true // any timer can be stored through the pointer
+		}
 	}
 }
 
-func (u *uses) assign(target, value ast.Expr) {
+// assignByPosition reads the literal of a struct that does not name its fields.
+func (u *uses) assignByPosition(literal *ast.CompositeLit) {
+	t := u.TypeOf(literal)
+	if t == nil {
+		return
+	}
+	if pointer, ok := t.Underlying().(*types.Pointer); ok { // an element that omits &T
+		t = pointer.Elem()
+	}
+	fields, ok := t.Underlying().(*types.Struct)
+	if !ok {
+		return
+	}
+	for i, value := range literal.Elts[:min(len(literal.Elts), fields.NumFields())] {
+		if _, isNamed := value.(*ast.KeyValueExpr); !isNamed {
+			u.store(fields.Field(i), value)
+		}
+	}
+}
+
+func (u *uses) assign(target, value ast.Expr) { u.store(u.holder(target), value) }
+
+func (u *uses) store(holder types.Object, value ast.Expr) {
 	var callee types.Object
 	if call, ok := ast.Unparen(value).(*ast.CallExpr); ok {
 		callee = u.holder(call.Fun)
@@ -134,10 +163,10 @@ func (u *uses) assign(target, value ast.Expr) {
 	literal, isLiteral := value.(*ast.CompositeLit)
 	switch {
 	case isOfTime(callee, "AfterFunc"):
-		u.holdsFunc[u.holder(target)] = true
+		u.holdsFunc[holder] = true
 	case u.Types[value].IsNil(), callee == types.Universe.Lookup("make"), isLiteral && len(literal.Elts) == 0:
 	default:
-		u.holdsOther[u.holder(target)] = true
+		u.holdsOther[holder] = true
 	}
 }
 

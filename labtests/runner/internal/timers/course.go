@@ -96,22 +96,35 @@ func steps(tree *labtree.Tree, tests labtree.Selection, short func(dir string) s
 		}
 		return shell.Join("go", args...)
 	}
-	test := []string{"test"}
-	isGoTest := func(name string) bool { return strings.HasPrefix(name, "Test") }
+	goTest := func(flags ...string) string {
+		if tests.Pattern != "" {
+			flags = append(flags, "-run", tests.Pattern)
+		}
+		return goIn(tree.Dir, append([]string{"test"}, flags...)...)
+	}
+	enterMain := shell.Join("cd", shell.Operand(short(filepath.Join(tree.Src, "main"))))
+	scripts := slices.DeleteFunc(slices.Clone(tests.Names), func(name string) bool { return strings.HasPrefix(name, "Test") })
+	hasGoTest := len(scripts) < len(tests.Names)
 	switch {
 	case tree.Name() == "mapreduce":
-		test = append(test, "-vet=off") // vet rejects one of the course's own files
+		if hasGoTest {
+			all = append(all, goTest("-vet=off")) // vet rejects one of the course's own files
+		}
+		if len(scripts) > 0 {
+			all = append(all, enterMain)
+		}
+		for _, name := range scripts {
+			all = append(all, "bash test-"+name+".sh")
+		}
+		return all
 	case tree.MapReduce() && tree.Processes():
 		return []string{shell.Join("make", "-C", shell.Operand(short(tree.Src)), "mr")}
-	case !slices.ContainsFunc(tests.Names, isGoTest):
-		return []string{shell.Join("cd", shell.Operand(short(filepath.Join(tree.Src, "main")))), "bash test-mr.sh"}
+	case !hasGoTest:
+		return []string{enterMain, "bash test-mr.sh"}
 	case tree.Processes():
 		for _, daemon := range tree.Daemons() {
 			all = append(all, goIn(filepath.Dir(tree.DaemonFile(daemon)), "build", daemon+".go"))
 		}
 	}
-	if tests.Pattern != "" {
-		test = append(test, "-run", tests.Pattern)
-	}
-	return append(all, goIn(tree.Dir, test...))
+	return append(all, goTest())
 }

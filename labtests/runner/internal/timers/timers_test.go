@@ -73,25 +73,27 @@ func TestFindsExactlyTheTimersWithAChannel(t *testing.T) {
 	code := codeOf(t, tree, replace.Own)
 	const waits = "func wait() { <-time.NewTimer(1).C }; "
 	for source, want := range map[string]string{
-		"func f() { t := time.NewTimer(1); t.Reset(2) }":                                            "1 Timer.Reset",
-		"func f() { t := clock.NewTicker(1); defer t.Stop() }":                                      "1 Ticker.Stop",
-		waits + "type s struct{ all []*time.Timer }; func (x s) f() { x.all[0].Reset(1) }":          "1 Timer.Reset",
-		waits + "type a struct{ *time.Timer }; type b struct{ a }; func f(x *b) { x.Stop() }":       "1 Timer.Stop",
-		waits + "func f(p *atomic.Pointer[time.Timer]) { p.Load().Reset(1) }":                       "1 Timer.Reset",
-		waits + "func f(p *sync.Pool) { p.Get().(*time.Timer).Stop() }":                             "1 Timer.Stop",
-		waits + "var restart = (*time.Timer).Reset":                                                 "1 Timer.Reset",
-		"func f(s interface{ Stop() }) { s.Stop() }; func g() { f(time.NewTicker(1)) }":             "1 Ticker.Stop",
-		"func f[T interface{ Stop() bool }](s T) { s.Stop() }; func g() { f(time.NewTimer(1)) }":    "1 Timer.Stop",
-		"func f() { t := time.AfterFunc(1, f); t = time.NewTimer(1); t.Stop() }":                    "1 Timer.Stop",
-		"func f(t *time.Ticker) { defer t.Stop()\nt.Stop()\nt.Reset(1)\nt.Reset(2) }":               "3 Ticker.Reset",
-		"func f(t *time.Ticker) { defer t.Stop()\nt.Stop() }":                                       "2 Ticker.Stop",
-		waits + "func f(b *bytes.Buffer) { b.Reset() }":                                             "",
-		waits + "type Timer struct{}; func (Timer) Stop() {}; func f(t Timer) { t.Stop() }":         "",
-		waits + "type a struct{ *time.Timer }; func (a) Stop() {}; func f(x a) { x.Stop() }":        "",
-		waits + "func f(s interface{ Stop(); Kill() }) { s.Stop() }; var t = time.NewTicker(1)":     "",
-		"func f(t *time.Timer) { t.Reset(1) }; func g() { f(time.AfterFunc(1, g)) }":                "",
-		waits + "type s struct{ t *time.Timer }; func f() { s{t: time.AfterFunc(1, f)}.t.Stop() }":  "",
-		waits + "func f() { m := map[int]*time.Timer{}; m[0] = time.AfterFunc(1, f); m[0].Stop() }": "",
+		"func f() { t := time.NewTimer(1); t.Reset(2) }":                                                                           "1 Timer.Reset",
+		"func f() { t := clock.NewTicker(1); defer t.Stop() }":                                                                     "1 Ticker.Stop",
+		waits + "type s struct{ all []*time.Timer }; func (x s) f() { x.all[0].Reset(1) }":                                         "1 Timer.Reset",
+		waits + "type a struct{ *time.Timer }; type b struct{ a }; func f(x *b) { x.Stop() }":                                      "1 Timer.Stop",
+		waits + "func f(p *atomic.Pointer[time.Timer]) { p.Load().Reset(1) }":                                                      "1 Timer.Reset",
+		waits + "func f(p *sync.Pool) { p.Get().(*time.Timer).Stop() }":                                                            "1 Timer.Stop",
+		waits + "var restart = (*time.Timer).Reset":                                                                                "1 Timer.Reset",
+		"func f(s interface{ Stop() }) { s.Stop() }; func g() { f(time.NewTicker(1)) }":                                            "1 Ticker.Stop",
+		"func f[T interface{ Stop() bool }](s T) { s.Stop() }; func g() { f(time.NewTimer(1)) }":                                   "1 Timer.Stop",
+		"func f() { t := time.AfterFunc(1, f); t = time.NewTimer(1); t.Stop() }":                                                   "1 Timer.Stop",
+		"func f(t *time.Ticker) { defer t.Stop()\nt.Stop()\nt.Reset(1)\nt.Reset(2) }":                                              "3 Ticker.Reset",
+		waits + "func f(set func(**time.Timer)) { t := time.AfterFunc(1, nil); set(&t); t.Stop() }":                                "1 Timer.Stop",
+		waits + "type s struct{ t *time.Timer }; var x = s{time.NewTimer(1)}\nfunc f() { x.t.Stop(); x.t = time.AfterFunc(1, f) }": "2 Timer.Stop",
+		"func f(t *time.Ticker) { defer t.Stop()\nt.Stop() }":                                                                      "2 Ticker.Stop",
+		waits + "func f(b *bytes.Buffer) { b.Reset() }":                                                                            "",
+		waits + "type Timer struct{}; func (Timer) Stop() {}; func f(t Timer) { t.Stop() }":                                        "",
+		waits + "type a struct{ *time.Timer }; func (a) Stop() {}; func f(x a) { x.Stop() }":                                       "",
+		waits + "func f(s interface{ Stop(); Kill() }) { s.Stop() }; var t = time.NewTicker(1)":                                    "",
+		"func f(t *time.Timer) { t.Reset(1) }; func g() { f(time.AfterFunc(1, g)) }":                                               "",
+		waits + "type s struct{ t *time.Timer }; func f() { s{t: time.AfterFunc(1, f)}.t.Stop() }":                                 "",
+		waits + "func f() { m := map[int]*time.Timer{}; m[0] = time.AfterFunc(1, f); m[0].Stop() }":                                "",
 	} {
 		write(t, filepath.Join(tree.Raft, "mine.go"), header+source)
 		if got := strings.TrimPrefix(describe(Find(code)), "mine.go:"); got != want {
@@ -166,6 +168,23 @@ func TestCommandFitsTheYear(t *testing.T) {
 		tests := labtree.Selection{Names: []string{"TestA"}, Pattern: "A$"}
 		if got := Command(labOf(t, c.year, c.files), tests, "/my labs", filepath.Base); got != c.want {
 			t.Errorf("%d: got %s, want %s", c.year, got, c.want)
+		}
+	}
+}
+
+// Scripts run the tests wc and ii of 2018, so go test would match nothing and print PASS.
+func TestCommandRunsTheScriptsOfMapReduce(t *testing.T) {
+	tree := must(labOf(t, 2018, map[string]string{
+		"mapreduce/master.go":    "package mapreduce",
+		"mapreduce/test_test.go": `package mapreduce; import "testing"; func TestA(t *testing.T) {}`,
+	}).For("mapreduce"))[0]
+	for want, tests := range map[string]labtree.Selection{
+		"cd main; bash test-wc.sh":                                                 {Names: []string{"wc"}, Pattern: "wc"},
+		"go -C mapreduce test -vet=off -run A":                                     {Names: []string{"TestA"}, Pattern: "A"},
+		"go -C mapreduce test -vet=off; cd main; bash test-wc.sh; bash test-ii.sh": {Names: []string{"TestA", "wc", "ii"}},
+	} {
+		if got := strings.Join(steps(tree, tests, filepath.Base), "; "); got != want {
+			t.Errorf("%v: got %s, want %s", tests.Names, got, want)
 		}
 	}
 }
