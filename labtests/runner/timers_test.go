@@ -29,3 +29,12 @@ func TestVerdictOnTimersNamesItsGo(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedCheckOnTimersNamesItsGo(t *testing.T) {
+	t.Parallel()
+	l := textbookLab(t, 2023, "args.LastLogTerm == lastTerm", "time.NewTimer(time.Hour).Stop()")
+	code, out, words := l.check("-run", "candidate-newer-log")
+	if code != 1 || !strings.Contains(out, "\nFAIL\t") || strings.Count(out, "labrun: this verdict holds for Go 1.27 or later") != 1 {
+		t.Errorf("exit code %d\n%s%s", code, out, words)
+	}
+}

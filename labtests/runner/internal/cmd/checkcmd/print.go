@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"pontoon.dev/labrun/internal/cmd/testcmd"
 	"pontoon.dev/labrun/internal/layout"
 )
 
@@ -72,6 +73,9 @@ func (report *Report) print(w io.Writer, level verbosity) {
 	bugs, repeats := distinctBugs(report.Findings)
 	var verdict strings.Builder
 	report.printVerdict(&verdict)
+	if report.noticesTimers && !report.Interrupted {
+		testcmd.PrintTimerNotices(&verdict, report.OldTimers)
+	}
 	last := splitLines(verdict.String())
 	room := screenLines - len(last)
 	if report.count(failed)+report.count(advised) > 0 {
