@@ -143,3 +143,17 @@ func TestRatiosFollowFromTheValuesBesideThem(t *testing.T) {
 		}
 	}
 }
+
+// A student's Raft has no transport of its own, so some rows of labrun bench are without it.
+func TestRowWithoutYoursHasRatiosToTheFirst(t *testing.T) {
+	d := documentOf()
+	d.Implementations = append(d.Implementations, Implementation{Name: "etcd"})
+	d.Sections[0].Rows = []Row{NewRow("direct64/3", 3, []Run{pacedRun(0, 0, 2000, 1), pacedRun(2, 0, 2000, 4)})}
+	var text strings.Builder
+	d.Text(&text)
+	for name, report := range map[string]string{"text": text.String(), "page": pageText(t, d)} {
+		if !strings.Contains(report, "0.25×") || !strings.Contains(report, "In a row without it, the divisor is the value of pontoon.") {
+			t.Errorf("%s:\n%.1500s", name, report)
+		}
+	}
+}

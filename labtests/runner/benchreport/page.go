@@ -75,7 +75,7 @@ func (d pageData) Table(s Section, f Figure) *pageTable {
 // cell returns the table cell of implementation i.
 func (d pageData) cell(f Figure, r Row, i int) pageCell {
 	c := r.Cells[i]
-	p := pageCell{Text: c.text(f), Ratio: d.ratio(r, i, d.subject, f.Key)}
+	p := pageCell{Text: c.text(f), Ratio: d.ratio(r, i, d.divisor(r), f.Key)}
 	switch _, ok := c.value(f.Key); {
 	case !ok && c.Runs == 0:
 		p.Class, p.Text = "none", "not run"

@@ -48,10 +48,27 @@ func (s summary) text(w io.Writer) {
 	}
 }
 
+// divisor returns the implementation to which a row has its ratios: the subject, or the first if the subject did not run.
+func (s summary) divisor(r Row) int {
+	if r.Cells[s.subject].Runs == 0 {
+		return 0
+	}
+	return s.subject
+}
+
+// otherDivisor returns the legend's sentence about the rows without the subject, if there are any.
+func (s summary) otherDivisor() string {
+	isWithout := func(r Row) bool { return s.divisor(r) != s.subject && r.Cells[0].Runs > 0 }
+	if !slices.ContainsFunc(s.Sections, func(section Section) bool { return slices.ContainsFunc(section.Rows, isWithout) }) {
+		return ""
+	}
+	return "In a row without it, the divisor is the value of " + s.Implementations[0].Name + ". "
+}
+
 // legend says what is beside and in place of figures.
 func (s summary) legend() string {
 	return "Values are medians of the runs. The number after a value is that value divided by the value of " + s.Implementations[s.subject].Name +
-		", with its range over the repeats. A ratio is a tie if that range includes 1, or if the difference is below 15 %. " +
+		", with its range over the repeats. " + s.otherDivisor() + "A ratio is a tie if its range includes 1, or if the difference is below 15 %. " +
 		timeoutNote + " " + noValue + ": there is no value, or a run of the row failed."
 }
 
@@ -132,7 +149,7 @@ func (s summary) table(w io.Writer, section Section) {
 			}
 			line := []string{name, s.Implementations[i].Name, c.runs()}
 			for _, f := range section.Figures {
-				line = append(line, c.text(f), s.ratio(r, i, s.subject, f.Key))
+				line = append(line, c.text(f), s.ratio(r, i, s.divisor(r), f.Key))
 			}
 			lines = append(lines, line)
 			name = ""
