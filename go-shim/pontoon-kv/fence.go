@@ -17,6 +17,9 @@ import (
 // holdMax is how long a connection's replies wait for a pause in its input. The connection is then closed.
 const holdMax = 2 * pipelineGap
 
+// holdBytes limits the replies that wait together.
+const holdBytes = 1 << 20
+
 // fence is the state of a connection whose pipeline has a rejected write. The zero value lets all commands pass.
 type fence struct {
 	raisedAt time.Time
@@ -27,6 +30,8 @@ type fence struct {
 }
 
 func (f *fence) isRaised() bool { return !f.raisedAt.IsZero() }
+
+func (f *fence) isHolding() bool { return !f.heldSince.IsZero() }
 
 func (f *fence) lower() { *f = fence{} }
 
@@ -69,7 +74,7 @@ func (s *server) mayWrite(args [][]byte) bool {
 // checkFence returns the error for a command on the database that must not be executed.
 func (c *connection) checkFence() error {
 	f := &c.fence
-	if f.isRaised() && f.heldSince.IsZero() && c.shouldEndFence() {
+	if f.isRaised() && !f.isHolding() && c.shouldEndFence() {
 		f.heldSince = time.Now()
 	}
 	return f.cause
@@ -86,17 +91,49 @@ func (c *connection) shouldEndFence() bool {
 
 // readWhileHolding reads more input before the replies are sent. It returns neither input nor an error when they are
 // due. A client that waits for them sends nothing, which shows that its pipeline has ended.
-func (c *connection) readWhileHolding(b []byte) (int, error) {
-	if time.Since(c.fence.heldSince) >= holdMax {
+func (c *connection) readWhileHolding(b []byte, mayPipelineEnd bool) (int, error) {
+	if mayPipelineEnd && time.Since(c.fence.heldSince) >= holdMax {
 		c.hangUp()
 		return 0, nil
 	}
 	c.socket.SetReadDeadline(time.Now().Add(pipelineGap))
 	defer c.socket.SetReadDeadline(time.Time{})
 	n, err := c.socket.Read(b)
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		c.fence.lower()
-		return n, nil
+	if !errors.Is(err, os.ErrDeadlineExceeded) {
+		return n, err
 	}
-	return n, err
+	if mayPipelineEnd {
+		c.fence.lower()
+	}
+	return n, nil
+}
+
+// Write is called by c.out. It keeps held replies together: if the server fails after it has sent only some redirects,
+// go-redis follows these, and concurrently sends the reads behind them to another server.
+func (c *connection) Write(b []byte) (int, error) {
+	if c.fence.isHolding() && len(c.heldReplies)+len(b) <= holdBytes {
+		c.heldReplies = append(c.heldReplies, b...)
+		return len(b), nil
+	}
+	if err := c.sendHeldReplies(); err != nil {
+		return 0, err
+	}
+	return c.socket.Write(b)
+}
+
+// flush sends all replies so far, also if they are held.
+func (c *connection) flush() error {
+	if err := c.out.Flush(); err != nil {
+		return err
+	}
+	return c.sendHeldReplies()
+}
+
+func (c *connection) sendHeldReplies() error {
+	if len(c.heldReplies) == 0 {
+		return nil
+	}
+	_, err := c.socket.Write(c.heldReplies)
+	c.heldReplies = nil
+	return err
 }

@@ -221,6 +221,37 @@ func TestFencedCommandDoesNotRepeatAnOldDiagnosis(t *testing.T) {
 	}
 }
 
+// If a connection breaks after some redirects, go-redis follows them, and concurrently sends the other commands elsewhere.
+func TestHeldRepliesOfAPipelineArriveTogether(t *testing.T) {
+	commands := strings.Repeat("SET k 1; ", 2000) + "EXISTS k"
+	simulate(t, 0, func(c simulated) {
+		node := c.someFollower()
+		client := c.pipelineClient(node)
+		client.lastReply("SET k 1")
+		c.makeLeader(node)
+		client.send(packAll(commands))
+		if early := len(client.lines); early > 0 {
+			c.Errorf("%d replies arrived before the pause", early)
+		}
+		if got := client.receiveLast(commands); !isRedirect(got) {
+			c.Errorf("the read got %q", got)
+		}
+
+		// A client may wait for its replies in the middle of a command, and that is not the end of its pipeline.
+		node = c.someFollower()
+		client = c.pipelineClient(node)
+		client.lastReply("SET k 1")
+		c.makeLeader(node)
+		read := pack("EXISTS", "k")
+		client.send(pack("SET", "k", "2") + read[:1])
+		<-client.lines
+		client.send(read[1:])
+		if got := <-client.lines; !isRedirect(got) {
+			c.Errorf("the read behind a pause within it got %q", got)
+		}
+	})
+}
+
 func TestNewLeaderServesAFencedConnection(t *testing.T) {
 	simulate(t, 0, func(c simulated) {
 		node := c.someFollower()
