@@ -104,21 +104,26 @@ func TestSnapshotFileWaitsForTheSave(t *testing.T) {
 }
 
 func TestRescueDoesNotWaitForASnapshotThatWaitsForAHungSave(t *testing.T) {
-	runBulk(t, bulkOptions{}, func(c *bulk) {
-		leader, _, _ := c.roles()
-		c.write(leader, 1, 1)
-		c.Stores[leader].SetDelay(time.Hour)
-		c.write(leader, 3, 1)
-		node := c.Nodes[leader]
-		go node.TakeSnapshot(c.Context())
-		synctest.Wait()
-		ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
-		defer cancel()
-		info, err := node.Rescue(ctx, io.Discard)
-		if err != nil || info.Index != node.State().AppliedIndex {
-			c.Errorf("Rescue returns %+v, %v", info, err)
-		}
-	})
+	for _, saveLocks := range []bool{false, true} {
+		runBulk(t, bulkOptions{}, func(c *bulk) {
+			leader, _, _ := c.roles()
+			c.fsms[leader].saveLocks.Store(saveLocks)
+			c.write(leader, 1, 1)
+			c.Stores[leader].SetDelay(time.Hour)
+			c.write(leader, 3, 1)
+			node := c.Nodes[leader]
+			go node.TakeSnapshot(c.Context())
+			synctest.Wait()
+			go node.Propose(c.Context(), []byte("x"))
+			time.Sleep(100 * time.Millisecond)
+			ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
+			defer cancel()
+			info, err := node.Rescue(ctx, io.Discard)
+			if err != nil || info.Index != node.State().CommitIndex {
+				c.Errorf("Rescue returns %+v, %v", info, err)
+			}
+		})
+	}
 }
 
 func TestLeaderWhoseSaveHangsIsReplacedAlthoughItApplies(t *testing.T) {
