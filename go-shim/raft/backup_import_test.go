@@ -113,6 +113,48 @@ func TestNewRejectsDataThatReplacedASyncedState(t *testing.T) {
 	})
 }
 
+func TestEverySyncedStateIsProtected(t *testing.T) {
+	for name, prepare := range map[string]func(c *ledgers){
+		"without a snapshot": func(c *ledgers) { _, err := c.Nodes[1].Rescue(c.Context(), io.Discard); c.must(err) },
+		"synced by a release before 0.4.0": func(c *ledgers) {
+			_, err := c.Nodes[1].TakeSnapshot(c.Context())
+			c.Crash(1)
+			c.must(errors.Join(err, os.Remove(filepath.Join(c.dirs[1], "synced"))))
+			c.Start(1)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runLedgers(t, 1, nil, func(c *ledgers) {
+				c.write(1, 1)
+				prepare(c)
+				c.Crash(1)
+				c.fsms[1] = database(0, "only", "copy")
+				c.rejects(1, raft.ErrNotEmpty, "raft.Import")
+			})
+		})
+	}
+}
+
+func TestMarkOfASyncMovesWithTheSnapshotDirectory(t *testing.T) {
+	runLedgers(t, 1, nil, func(c *ledgers) {
+		c.write(1, 300) // until a checkpoint
+		dir, old := c.dirs[1], filepath.Join(c.TempDir(), "old")
+		c.must(errors.Join(os.Rename(dir, old), os.Mkdir(dir, 0o700), os.Rename(filepath.Join(old, "synced"), filepath.Join(dir, "synced"))))
+		_, err := c.Nodes[1].TakeSnapshot(c.Context())
+		c.must(err)
+	})
+}
+
+// An empty FSM could not start either, so the error must not advise one.
+func TestOtherDataAfterACheckpointIsCorrupt(t *testing.T) {
+	runLedgers(t, 1, nil, func(c *ledgers) {
+		c.write(1, 300)
+		c.Crash(1)
+		c.fsms[1] = database(0, "only", "copy")
+		c.rejects(1, raft.ErrCorrupt, "put its files back")
+	})
+}
+
 // Releases before 0.4.0 ran on a preloaded FSM, whose index is still 0 if a crash has lost its commands.
 func TestPreloadedServerThatHasAppliedACommandStarts(t *testing.T) {
 	runLedgers(t, 1, nil, func(c *ledgers) {

@@ -27,6 +27,7 @@ func MarkPending(home pinned.Dir, path string) (mark string, err error) {
 func (d *Dir) MarkSynced() {
 	if home, err := d.location.find(); err == nil && !IsSynced(d.Path) {
 		_ = home.Change(func() error { return os.WriteFile(d.Join(synced), nil, 0o600) })
+		d.location.noteFiles()
 	}
 }
 
