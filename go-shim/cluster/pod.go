@@ -32,7 +32,7 @@ func podIP(hosts, host string) net.IP {
 		labels := strings.Split(name, ".")
 		return len(labels) > 4 && labels[3] == "svc" && strings.HasPrefix(name, strings.ToLower(host)+".")
 	}
-	for _, line := range strings.Split(hosts, "\n") {
+	for line := range strings.SplitSeq(hosts, "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		if fields := strings.Fields(line); slices.ContainsFunc(fields, isFullName) {
 			return net.ParseIP(fields[0])

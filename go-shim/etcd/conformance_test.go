@@ -239,7 +239,7 @@ func TestProgramsOwnMsgSnapIsInstalled(t *testing.T) {
 			written := w.write(1, "x")
 			snapshot, err := w.programs[1].storage.Snapshot()
 			w.must(err)
-			m := message{typ: pb.MsgSnap, from: 1, to: 3, snapshot: snapshotPointer(snapshot)}
+			m := message{typ: pb.MsgSnap, from: 1, to: 3, snapshot: snapshotPointer(&snapshot)}
 			if knowsTerm {
 				m.term = w.programs[1].hard.term
 			}
@@ -265,7 +265,7 @@ func TestLateOwnMsgSnapNamesNoLeader(t *testing.T) {
 		w.must(err)
 		w.replaceLeader()
 		w.must(w.programs[3].Step(message{typ: pb.MsgForgetLeader}.wire()))
-		w.must(w.programs[3].Step(message{typ: pb.MsgSnap, from: 1, to: 3, snapshot: snapshotPointer(snapshot)}.wire()))
+		w.must(w.programs[3].Step(message{typ: pb.MsgSnap, from: 1, to: 3, snapshot: snapshotPointer(&snapshot)}.wire()))
 		if written := w.write(2, "y"); w.programs[3].applied != written {
 			t.Errorf("server 3 applied %d of %d entries", w.programs[3].applied, written)
 		}
@@ -286,7 +286,7 @@ func TestOwnMsgSnapSeedsAnEmptyServer(t *testing.T) {
 				snapshot, err := w.programs[1].storage.Snapshot()
 				w.must(err)
 				seeded := w.start(4, false)
-				w.must(seeded.Step(message{typ: pb.MsgSnap, from: from, to: 4, snapshot: snapshotPointer(snapshot)}.wire()))
+				w.must(seeded.Step(message{typ: pb.MsgSnap, from: from, to: 4, snapshot: snapshotPointer(&snapshot)}.wire()))
 				if w.work(seeded); seeded.applied != written {
 					t.Errorf("the seeded server applied %d of %d entries", seeded.applied, written)
 				}

@@ -268,8 +268,8 @@ func (c *cluster) work(s *server, rd Ready) {
 // send loses what etcd's server loses.
 func (c *cluster) send(s *server, messages []Message) {
 	responses := 0
-	for i := len(messages) - 1; i >= 0; i-- {
-		if fields(messages[i]).typ == pb.MsgAppResp {
+	for _, message := range slices.Backward(messages) {
+		if fields(message).typ == pb.MsgAppResp {
 			responses++
 		}
 	}
@@ -287,7 +287,7 @@ func (c *cluster) send(s *server, messages []Message) {
 		if m.typ == pb.MsgSnap && !c.asStored {
 			// etcd's server sends what it has applied by now.
 			term, _ := s.storage.Term(s.applied)
-			m.snapshot = snapshotPointer(newSnapshot(encode(s.log), s.applied, term, s.members))
+			m.snapshot = new(newSnapshot(encode(s.log), s.applied, term, s.members))
 		}
 		c.queue = append(c.queue, m.wire())
 	}

@@ -113,7 +113,7 @@ func (rn *RawNode) startSnapshot(to, request uint64) *pb.Snapshot {
 		rn.ReportSnapshot(to, SnapshotFailure)
 		return nil
 	}
-	return snapshotPointer(snapshot)
+	return snapshotPointer(&snapshot)
 }
 
 // ReportSnapshot tells the node whether the application succeeded in sending a snapshot (a MsgSnap

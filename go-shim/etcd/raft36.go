@@ -66,7 +66,7 @@ func readHardState(h HardState) hardState { return hardState{h.Term, h.Vote, h.C
 
 func (h hardState) wire() HardState { return HardState{Term: h.term, Vote: h.vote, Commit: h.commit} }
 
-func snapshotPointer(s Snapshot) *pb.Snapshot { return &s }
+func snapshotPointer(s *Snapshot) *pb.Snapshot { return s }
 
 func wireSnapshot(s *pb.Snapshot) Snapshot { return *s }
 

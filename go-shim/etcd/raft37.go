@@ -77,7 +77,7 @@ func (h hardState) wire() HardState {
 	return &pb.HardState{Term: &h.term, Vote: &h.vote, Commit: &h.commit}
 }
 
-func snapshotPointer(s Snapshot) *pb.Snapshot { return s }
+func snapshotPointer(s *Snapshot) *pb.Snapshot { return *s }
 
 func wireSnapshot(s *pb.Snapshot) Snapshot { return s }
 

@@ -12,7 +12,7 @@ import (
 // everything up to SnapshotIndex.
 type ApplyMsg struct {
 	CommandValid bool
-	Command      interface{}
+	Command      any
 	CommandIndex int
 	CommandTerm  int // the term of the command's log entry; an addition to the labs' ApplyMsg
 
@@ -39,12 +39,12 @@ type Persister interface {
 
 // Encoder is a gob encoder or a wrapper of one.
 type Encoder interface {
-	Encode(value interface{}) error
+	Encode(value any) error
 }
 
 // Decoder is a gob decoder or a wrapper of one.
 type Decoder interface {
-	Decode(value interface{}) error
+	Decode(value any) error
 }
 
 // Options holds the arguments of [Make], which connect a server to the lab's network, persister and

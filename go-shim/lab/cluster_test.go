@@ -45,7 +45,7 @@ func TestCommandsReachEveryServer(t *testing.T) {
 				}
 			}
 		}()
-		for i, command := range []interface{}{100, "two", op{Key: "three"}, &envelope{Req: 4}, nil, []byte{6}} {
+		for i, command := range []any{100, "two", op{Key: "three"}, &envelope{Req: 4}, nil, []byte{6}} {
 			if index := s.commit(command, 0, 1, 2); index != i+1 {
 				t.Errorf("command %d has index %d", i+1, index)
 			}
@@ -89,7 +89,7 @@ func TestCommandsEqualThemselves(t *testing.T) {
 				s.serve(me)
 			}
 			s.commit(asking{Key: "first"}, 0, 1, 2)
-			for _, command := range []interface{}{&envelope{Req: 4}, kvOp{Key: "k"}, withHidden{1, 2}, op{Value: []byte{}}} {
+			for _, command := range []any{&envelope{Req: 4}, kvOp{Key: "k"}, withHidden{1, 2}, op{Value: []byte{}}} {
 				leader := s.leader()
 				index, _, _ := s.rafts[leader].Start(command)
 				s.until("all have it", func() bool { return min(len(s.log(0)), len(s.log(1)), len(s.log(2))) == index })

@@ -258,7 +258,7 @@ func TestStartPanics(t *testing.T) {
 		rf := s.serve(0)
 		s.leader()
 		for _, test := range []struct {
-			command interface{}
+			command any
 			want    string
 		}{
 			{stranger{}, "lab.stranger"},

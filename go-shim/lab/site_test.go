@@ -75,8 +75,8 @@ type site struct {
 	late     int    // calls and deliveries of dead servers
 	every    int    // snapshots after so many commands; 0: none
 	padding  string // of the snapshots
-	logs     [][]interface{}
-	commands map[int]interface{} // the latest that a server has applied, by index
+	logs     [][]any
+	commands map[int]any // the latest that a server has applied, by index
 
 	keepSnapshot, oneProcess bool
 }
@@ -87,8 +87,8 @@ func onSite(t *testing.T, size int, f func(s *site)) {
 			T:     t,
 			rafts: make([]*Raft, size), disks: make([]*disk, size), channels: make([]chan ApplyMsg, size),
 			services: make([]sync.WaitGroup, size),
-			cut:      make([]bool, size), lives: make([]int, size), logs: make([][]interface{}, size),
-			commands: map[int]interface{}{},
+			cut:      make([]bool, size), lives: make([]int, size), logs: make([][]any, size),
+			commands: map[int]any{},
 		}
 		for me := range size {
 			s.disks[me] = &disk{}
@@ -195,7 +195,7 @@ func (s *site) ingest(me int, snapshot []byte) int {
 	fmt.Sscanf(string(snapshot), "first %d", &count)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.logs[me] = make([]interface{}, count)
+	s.logs[me] = make([]any, count)
 	for i := range count {
 		s.logs[me][i] = s.commands[i+1]
 	}
@@ -234,10 +234,10 @@ func (s *site) snapshot(me int) (index int, data []byte) {
 	return applied, fmt.Appendf(nil, "first %d%s", applied, s.padding)
 }
 
-func (s *site) log(me int) []interface{} {
+func (s *site) log(me int) []any {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return append([]interface{}{}, s.logs[me]...)
+	return append([]any{}, s.logs[me]...)
 }
 
 // crash kills a server; its disk is what was on it before. What it says after
@@ -287,7 +287,7 @@ func (s *site) leader() (leader int) {
 }
 
 // commit starts a command and waits until the others have it too.
-func (s *site) commit(command interface{}, others ...int) int {
+func (s *site) commit(command any, others ...int) int {
 	s.Helper()
 	for {
 		rf := s.rafts[s.leader()]

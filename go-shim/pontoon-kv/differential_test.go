@@ -105,7 +105,7 @@ func randomCommand(rng *rand.Rand, isRelative bool) []string {
 		forms = append(forms, "EXPIRE k r", "PEXPIRE k r", "SETEX k r v", "PSETEX k r v", "EXPIRE k r NX", "EXPIRE k r XX", "TTL none", "PTTL none")
 	}
 	var args []string
-	for _, word := range strings.Fields(pick(forms...)) {
+	for word := range strings.FieldsSeq(pick(forms...)) {
 		at := pick("4000000000000", "4000000000499", "4000000000500", "5000000000000", "9223372036854775807", "0", "-1", "x", "04")
 		switch word {
 		case "k":

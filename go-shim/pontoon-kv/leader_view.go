@@ -103,18 +103,19 @@ func (s *server) probeLeader() reply {
 	if stats.Role != raft.Leader {
 		return text("")
 	}
-	line := fmt.Sprintf("%d %016x %d", stats.ID, s.node.Identity().Cluster, stats.Term)
+	var line strings.Builder
+	line.WriteString(fmt.Sprintf("%d %016x %d", stats.ID, s.node.Identity().Cluster, stats.Term))
 	for _, id := range ownView(&stats).down {
-		line += fmt.Sprint(" ", id)
+		line.WriteString(fmt.Sprint(" ", id))
 	}
-	return text(line)
+	return text(line.String())
 }
 
 // parseView reads the reply of member id to PROBE LEADER. It returns the zero value unless that member leads this cluster.
 func parseView(line string, id, cluster uint64) leaderView {
 	rest, isLeader := strings.CutPrefix(line, fmt.Sprintf("%d %016x ", id, cluster))
 	var numbers []uint64
-	for _, field := range strings.Fields(rest) {
+	for field := range strings.FieldsSeq(rest) {
 		number, err := strconv.ParseUint(field, 10, 64)
 		if err != nil {
 			return leaderView{}

@@ -30,7 +30,7 @@ func (c *cluster) query(p *process, args ...string) (string, error) {
 func (c *cluster) info(p *process) map[string]string {
 	text, _ := c.query(p, "INFO")
 	fields := map[string]string{}
-	for _, line := range strings.Fields(text) {
+	for line := range strings.FieldsSeq(text) {
 		if name, value, ok := strings.Cut(line, ":"); ok {
 			fields[name] = value
 		}

@@ -62,16 +62,14 @@ func benchPropose(b *testing.B, clients int) {
 	b.ResetTimer()
 	var running sync.WaitGroup
 	for client := range clients {
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			for i := client; i < b.N; i += clients {
 				if _, err := leader.Propose(context.Background(), command); err != nil {
 					b.Error(err)
 					return
 				}
 			}
-		}()
+		})
 	}
 	running.Wait()
 }

@@ -31,9 +31,7 @@ func (s *side) block(b *testing.B, clients int) {
 	before := processorTime(b)
 	var running sync.WaitGroup
 	for client := range clients {
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			for i := client; i < traceBlock; i += clients {
 				start := time.Now()
 				if _, err := s.leader.Propose(context.Background(), command); err != nil {
@@ -42,7 +40,7 @@ func (s *side) block(b *testing.B, clients int) {
 				}
 				latencies[i] = time.Since(start)
 			}
-		}()
+		})
 	}
 	running.Wait()
 	s.cpu = append(s.cpu, (processorTime(b)-before)/traceBlock)

@@ -98,8 +98,8 @@ func TestLostLogTableCallsEveryMethod(t *testing.T) {
 		calls := nodeCalls(c.Context(), c.Nodes[1], 2)
 		maps.Copy(calls, stoppingCalls(c.Nodes[1]))
 		node := reflect.TypeFor[*raft.Node]()
-		for i := range node.NumMethod() {
-			if name := node.Method(i).Name; calls[name] == nil && name != "ScaleSnapshotTrigger" { // only tests have that one
+		for method := range node.Methods() {
+			if name := method.Name; calls[name] == nil && name != "ScaleSnapshotTrigger" { // only tests have that one
 				c.Errorf("the table lacks Node.%s", name)
 			}
 		}
@@ -121,7 +121,7 @@ func TestLostLogGivesAnErrorInEverySetup(t *testing.T) {
 
 // start starts a cluster whose logs are real files, and commits a command.
 func (s nodeSetup) start(servers *rafttest.Cluster) *bulk {
-	c := &bulk{Cluster: servers, bulkOptions: bulkOptions{isOnDisk: true}, logs: map[uint64]raft.Storage{}, logDirs: map[uint64]string{}}
+	c := &bulk{Cluster: servers, isOnDisk: true, logs: map[uint64]raft.Storage{}, logDirs: map[uint64]string{}}
 	c.New = func(given raft.Config) (*raft.Node, error) {
 		id, config, state := given.ID, s.config, &bulkState{}
 		config.ID, config.Seed, config.Logger = id, given.Seed, given.Logger

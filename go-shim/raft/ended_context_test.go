@@ -125,8 +125,7 @@ func TestSimulatedFetchRejectsAnEndedContext(t *testing.T) {
 
 func TestEveryMethodWithAContextIsTestedWithAnEndedOne(t *testing.T) {
 	node := reflect.TypeFor[*raft.Node]()
-	for i := range node.NumMethod() {
-		method := node.Method(i)
+	for method := range node.Methods() {
 		takesContext := method.Type.NumIn() > 1 && method.Type.In(1) == reflect.TypeFor[context.Context]()
 		isTestedApart := method.Name == "WaitApplied" || method.Name == "Subscribe" || method.Name == "Shutdown"
 		if takesContext && !isTestedApart && callsWithContext[method.Name] == nil {

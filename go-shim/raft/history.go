@@ -18,7 +18,7 @@ type history struct {
 
 // historyAfter returns the history of a log that begins after a snapshot, or at the start if index is 0.
 func historyAfter(index, term uint64) history {
-	return history{History: nodetypes.History{Last: nodetypes.Position{Index: index, Term: term}}, term: term}
+	return history{Last: nodetypes.Position{Index: index, Term: term}, term: term}
 }
 
 // follow takes the next entries. A leader begins its term with a no-op, so only a recovery begins a term above 1

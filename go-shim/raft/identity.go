@@ -63,7 +63,7 @@ func (r *replica) updateIdentity() {
 	}
 	before := r.identity
 	r.identity = now
-	for _, conflict := range strings.Split(now.Conflicts, "\n") {
+	for conflict := range strings.SplitSeq(now.Conflicts, "\n") {
 		if !strings.Contains(before.Conflicts, conflict) {
 			r.logLater(slog.LevelError, "raft: rejected a server of another cluster", "reason", conflict)
 		}

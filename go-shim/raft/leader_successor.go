@@ -97,11 +97,9 @@ func (n *Node) findSuccessors(
 	replies := make(chan voterReport)
 	for i, id := range voters {
 		reports[i] = voterReport{id: id, readiness: voterPending}
-		askers.Add(1)
-		go func() {
-			defer askers.Done()
+		askers.Go(func() {
 			n.pollVoter(ctx, id, replies)
-		}()
+		})
 	}
 	var timeout <-chan time.Time
 	for {

@@ -64,7 +64,7 @@ func (u *unapplied) Reads() ([]core.Read, error) {
 
 func TestAbandonedReadsAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u, h := &unapplied{leaderless: leaderless{fake: &fake{T: t, deadline: 1 << 40}}}, &host{}
+		u, h := &unapplied{fake: &fake{T: t, deadline: 1 << 40}}, &host{}
 		n := newNode(&Config{Profile: ProfileLab}, h, describeStorage(h), h, u, nil)
 		n.replica.reads.id = 0
 		n.run(nil)

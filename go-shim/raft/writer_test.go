@@ -218,7 +218,7 @@ func TestNoTicksDuringASave(t *testing.T) {
 func TestTimersKeepTheBeat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, role := range []core.Role{core.Leader, core.Follower} {
-			r := &replica{settings: settings{heartbeat: time.Second, electionTimeoutMin: 4 * time.Second}, state: core.State{Role: role}}
+			r := &replica{heartbeat: time.Second, electionTimeoutMin: 4 * time.Second, state: core.State{Role: role}}
 			for wait := time.Second; wait < 2*time.Second; wait += 7 * time.Millisecond {
 				changed := r.align(wait)
 				if at := time.Now().Add(changed); at.UnixNano()%int64(r.heartbeat/8) != 0 {

@@ -20,13 +20,11 @@ func TestDiskReopensWhileProcessesStart(t *testing.T) {
 	var starter sync.WaitGroup
 	defer starter.Wait()
 	defer cancel()
-	starter.Add(1)
-	go func() {
-		defer starter.Done()
+	starter.Go(func() {
 		for ctx.Err() == nil {
 			_ = exec.Command("true").Run()
 		}
-	}()
+	})
 	dir := t.TempDir()
 	for range 200 {
 		if err := open(t, dir).Close(); err != nil {

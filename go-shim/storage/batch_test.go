@@ -18,12 +18,10 @@ func saveTogether(disk *Disk, indexes []uint64) []error {
 	errs := make([]error, len(indexes))
 	var saved sync.WaitGroup
 	for i, index := range indexes {
-		saved.Add(1)
-		go func() {
-			defer saved.Done()
+		saved.Go(func() {
 			entries := []raft.LogEntry{{Index: index, Term: uint64(i), Data: []byte("command")}}
 			errs[i] = disk.Group(uint64(i)).Save(&raft.Change{Term: uint64(i), EntriesFrom: index, Entries: entries})
-		}()
+		})
 	}
 	for gathered := 0; gathered < len(indexes); runtime.Gosched() {
 		disk.mu.Lock()

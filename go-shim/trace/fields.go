@@ -76,7 +76,7 @@ func (m *Message) Missing() (missing []Field, text string) {
 	if m.Known || at < 0 {
 		return nil, m.Text
 	}
-	for _, name := range strings.Split(strings.TrimSuffix(m.Text[at+len(missingMark):], ")"), ", ") {
+	for name := range strings.SplitSeq(strings.TrimSuffix(m.Text[at+len(missingMark):], ")"), ", ") {
 		if !slices.Contains(allFields, Field(name)) {
 			return nil, m.Text
 		}

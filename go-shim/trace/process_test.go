@@ -74,7 +74,7 @@ func TestKilledProcess(t *testing.T) {
 func TestProcessesOfOneDirectory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "made", "by the first")
 	var want []int
-	for i := 0; i < 3; i++ {
+	for range 3 {
 		cmd := process("exit", dir)
 		out, _ := cmd.Output()
 		want = append(want, cmd.Process.Pid%maxServer)
@@ -125,9 +125,9 @@ func TestBubbles(t *testing.T) {
 	r, path := create(t, 0)
 	record := func(index uint64) { r.Record(&Event{Kind: Commit, Peer: None, Index: index}) }
 	record(0)
-	for b := uint64(0); b < 3; b++ {
+	for b := range uint64(3) {
 		synctest.Test(t, func(t *testing.T) {
-			for i := uint64(0); i < 4; i++ {
+			for i := range uint64(4) {
 				done := make(chan struct{})
 				go func() { record(10*b + i); close(done) }()
 				<-done

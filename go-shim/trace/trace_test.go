@@ -119,7 +119,7 @@ func TestTextsAreCutAtARune(t *testing.T) {
 func TestFull(t *testing.T) {
 	for limit := int64(headerSize + endSize); limit < 2000; limit += 61 {
 		r, path := create(t, limit)
-		for i := 0; i < 1000; i++ {
+		for i := range 1000 {
 			r.Record(&Event{Kind: Commit, Index: uint64(i)})
 		}
 		trace := mustRead(t, path)
@@ -167,15 +167,13 @@ func TestGoroutines(t *testing.T) {
 	const goroutines, each = 8, 2000
 	r, path := create(t, 0)
 	var group sync.WaitGroup
-	for g := 0; g < goroutines; g++ {
-		group.Add(1)
-		go func() {
-			defer group.Done()
+	for g := range goroutines {
+		group.Go(func() {
 			for i := 0; i < each; i += 2 {
 				r.Record(&Event{Kind: Propose, Server: g, Index: uint64(i), Text: "x"})
 				r.RecordAll([]Event{{Kind: Propose, Server: g, Index: uint64(i + 1), Text: "x"}})
 			}
-		}()
+		})
 	}
 	group.Wait()
 	var next [goroutines]uint64

@@ -156,14 +156,12 @@ func TestRequestsAndSnapshotsTravel(t *testing.T) {
 		one.SetAddress(2, two.Address())
 		var all sync.WaitGroup
 		for i := range 300 {
-			all.Add(1)
-			go func() {
-				defer all.Done()
+			all.Go(func() {
 				body := bytes.Repeat([]byte{byte(i), 1}, 1+i*i)
 				if reply, err := request(one, 2, body); err != nil || !bytes.Equal(reply, body) {
 					t.Errorf("request %d: %d bytes come back, %v", i, len(reply), err)
 				}
-			}()
+			})
 		}
 		all.Wait()
 		if _, err := request(one, 2, nil); !errors.Is(err, transport.ErrUnreachable) {

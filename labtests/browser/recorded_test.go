@@ -75,7 +75,7 @@ func (r recorded) failing() *recorded {
 }
 
 func (r recorded) without(matches func(trace.Event) bool) *recorded {
-	return &recorded{Trace: trace.Trace{Events: slices.DeleteFunc(slices.Clone(r.Events), matches)}}
+	return &recorded{Events: slices.DeleteFunc(slices.Clone(r.Events), matches)}
 }
 
 func (r recorded) withoutClients() *recorded {
@@ -97,5 +97,5 @@ func (r recorded) repeated(n int) *recorded {
 		}
 		events = append(events, e)
 	}
-	return &recorded{Trace: trace.Trace{Events: events}}
+	return &recorded{Events: events}
 }

@@ -92,7 +92,7 @@ func TestTimelineOfGroups(t *testing.T) {
 		all = append(all, e)
 	}
 	slices.SortStableFunc(all, func(a, b trace.Event) int { return cmp.Compare(a.At, b.At) })
-	page := recorded{Trace: trace.Trace{Events: all}}.page(t)
+	page := recorded{Events: all}.page(t)
 	for _, c := range []check{
 		{name: "a group at a time", run: groupsInTurn, breaks: [2]string{`location.reload()`, `0`}},
 		{name: "a link to a group", run: func(b *tab) error { return b.lanes(3) }, view: view{hash: "#group=data-1"}, breaks: [2]string{`.get("group")`, `.get("crowd")`}},

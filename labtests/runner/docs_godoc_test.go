@@ -20,7 +20,7 @@ type goDocNames map[string]bool
 
 func serviceNames(t *testing.T) goDocNames {
 	names := goDocNames{}
-	for _, dir := range strings.Fields("cluster raft raft/rafttest storage transport metrics rsm etcd") {
+	for dir := range strings.FieldsSeq("cluster raft raft/rafttest storage transport metrics rsm etcd") {
 		paths, _ := filepath.Glob(filepath.Join(root(t), "go-shim", dir, "*.go"))
 		for _, path := range paths {
 			if strings.HasSuffix(path, "_test.go") {

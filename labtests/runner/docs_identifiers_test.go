@@ -160,14 +160,14 @@ func TestDocumentsShowTestedCode(t *testing.T) {
 		"docs/rust.md":                "rust/core/examples/three_nodes.rs",
 	} {
 		source, excerpts := "", 0
-		for _, file := range strings.Fields(program) {
+		for file := range strings.FieldsSeq(program) {
 			source += collapse(read(t, filepath.Join(root, file)))
 		}
 		for _, block := range fencedBlock.FindAllStringSubmatch(read(t, filepath.Join(root, page)), -1) {
 			if block[1] != "go" && block[1] != "rust" && block[1] != "python" {
 				continue
 			}
-			for _, excerpt := range strings.Split(block[2], "\n\n") {
+			for excerpt := range strings.SplitSeq(block[2], "\n\n") {
 				if excerpts++; !strings.Contains(source, collapse(excerpt)) {
 					t.Errorf("%s shows code that is not in %s:\n%s", page, program, excerpt)
 				}

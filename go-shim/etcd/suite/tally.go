@@ -79,7 +79,7 @@ func (t *tally) show(e testjson.TestEvent, output string) {
 	}
 	fmt.Printf("FAIL %7.1f s  %s: %s\n", max(e.Elapsed, 0), e.Test, path)
 	said := 0
-	for _, line := range strings.Split(output, "\n") {
+	for line := range strings.SplitSeq(output, "\n") {
 		log := strings.Contains(line, "logger.go:") || strings.HasPrefix(line, "{") || strings.HasPrefix(line, "=== ")
 		if said < 30 && !log && strings.TrimSpace(line) != "" {
 			fmt.Println("    " + line)

@@ -122,7 +122,7 @@ func (s suite) find(m *module, pattern *regexp.Regexp) ([]string, error) {
 		return nil, fmt.Errorf("etcd's tests were not found: %w", err)
 	}
 	var found []string
-	for _, line := range strings.Split(strings.TrimSpace(string(out)), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSpace(string(out)), "\n") {
 		path, dir, _ := strings.Cut(line, " ")
 		files, _ := fs.Glob(os.DirFS(dir), "*_test.go")
 		for i, name := range files {

@@ -64,7 +64,7 @@ func (c *Coordinator) serve(worker net.Conn) {
 	partitions := len(c.reduces.tasks)
 	alive := c.maps.employ(func(r run) bool {
 		a := assignment{Map: c.files[r.task]}
-		for p := 0; p < partitions; p++ {
+		for p := range partitions {
 			a.Between = append(a.Between, between(r.task, p, r.number))
 		}
 		return do(a)

@@ -14,7 +14,7 @@ import (
 
 func words(_, text string) []KeyValue {
 	var pairs []KeyValue
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		pairs = append(pairs, KeyValue{word, "1"})
 	}
 	return pairs
@@ -75,7 +75,7 @@ func TestOtherWorkersDoTheTasksOfThoseThatEnd(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, line := range strings.Split(strings.TrimSpace(string(text)), "\n") {
+		for line := range strings.SplitSeq(strings.TrimSpace(string(text)), "\n") {
 			got[line] = true
 		}
 	}

@@ -85,7 +85,7 @@ func TestOtherEntryAtTheIndex(t *testing.T) {
 		b.Command(1, entryOf(2, "mine"))
 		b.expect("overwritten", lost, raft.ErrSuperseded)
 		// All servers skip what no Log has started.
-		for _, foreign := range []interface{}{17, nil, []byte{}, []byte{0x80}} {
+		for _, foreign := range []any{17, nil, []byte{}, []byte{0x80}} {
 			lost = b.propose(background, "mine")
 			b.Command(b.peer.next, foreign)
 			b.expect("another program's entry", lost, raft.ErrSuperseded)

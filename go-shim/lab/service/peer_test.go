@@ -28,12 +28,12 @@ type peer struct {
 
 type delivery struct {
 	index   int
-	command interface{}
+	command any
 }
 
 func newPeer() *peer { return &peer{term: 1, leader: true, snapshots: map[int][]byte{}} }
 
-func (p *peer) Start(command interface{}) (int, int, bool) {
+func (p *peer) Start(command any) (int, int, bool) {
 	p.mu.Lock()
 	if !p.leader {
 		defer p.mu.Unlock()

@@ -169,11 +169,9 @@ func (c *Controller) move(r record, version uint64) {
 	defer close(stop)
 	var all sync.WaitGroup
 	for p, shards := range moves {
-		all.Add(1)
-		go func() {
-			defer all.Done()
+		all.Go(func() {
 			c.transfer(r.Now.Groups[p.from], r.Next.Groups[p.to], uint64(r.Next.Num), shards, stop)
-		}()
+		})
 	}
 	go func() {
 		all.Wait()

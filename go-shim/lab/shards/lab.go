@@ -51,7 +51,7 @@ type Call func(server string, request []byte) (reply []byte, ok bool)
 
 // End is an RPC endpoint that leads to one server. The labs' *labrpc.ClientEnd implements it.
 type End interface {
-	Call(method string, args interface{}, reply interface{}) bool
+	Call(method string, args any, reply any) bool
 }
 
 // Dial returns a [Call] function that sends requests over the labs' RPC package. Every request goes

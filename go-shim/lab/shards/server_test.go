@@ -7,15 +7,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"pontoon.dev/go-shim/lab/service"
 )
 
 // leader is a Raft that leads term 7 and commits nothing. It counts entries without a
 // command.
 type leader struct{ empty atomic.Int32 }
 
-func (l *leader) Start(command interface{}) (int, int, bool) {
+func (l *leader) Start(command any) (int, int, bool) {
 	if _, used := binary.Uvarint(command.([]byte)); used == len(command.([]byte)) {
 		l.empty.Add(1)
 	}
@@ -35,11 +33,9 @@ func TestNewLeaderBeginsWithAnEmptyEntry(t *testing.T) {
 		g.apply(Config{Num: 2, Shards: [NShards]int{2}}.append([]byte{opConfig}))
 		peer := &leader{}
 		s := NewServer(Options{
-			Gid: 2,
-			Options: service.Options{
-				Peer: peer, StateBytes: func() int { return 0 }, MaxRaftState: -1,
-				Snapshot: append(binary.AppendUvarint(nil, 9), g.snapshot(0)...),
-			},
+			Gid:  2,
+			Peer: peer, StateBytes: func() int { return 0 }, MaxRaftState: -1,
+			Snapshot: append(binary.AppendUvarint(nil, 9), g.snapshot(0)...),
 		})
 		time.Sleep(time.Second)
 		if n := peer.empty.Load(); !s.awaits() || n != 1 {

@@ -83,7 +83,7 @@ func findFields(root reflect.Type, peers int) (found []*field) {
 			if notState.MatchString(own.Name) || len(p.path) > 4 {
 				continue
 			}
-			if k := p.typ.Kind(); p.peer == trace.None && (k == reflect.Slice || k == reflect.Array || k == reflect.Map && p.typ.Key() == reflect.TypeOf(0)) {
+			if k := p.typ.Kind(); p.peer == trace.None && (k == reflect.Slice || k == reflect.Array || k == reflect.Map && p.typ.Key() == reflect.TypeFor[int]()) {
 				element := pointee(p.typ.Elem())
 				if term, index := fieldOf(element, entryTerm), fieldOf(element, entryIndex); k == reflect.Slice && hasCommand(element) && element.Name() != "ApplyMsg" && (term >= 0 || logName.MatchString(own.Name)) {
 					f := add(trace.StateLogLength, p)

@@ -111,8 +111,8 @@ func (s *Server) recordInitial() {
 // serverAt returns the server whose struct contains an address, or nil. A Server keeps its
 // struct alive, so addresses are not reused.
 func serverAt(address uintptr) *Server {
-	for i := len(servers) - 1; i >= 0; i-- {
-		if s := servers[i]; s.from <= address && address < s.to {
+	for _, s := range slices.Backward(servers) {
+		if s.from <= address && address < s.to {
 			return s
 		}
 	}

@@ -153,7 +153,7 @@ func allStacks() *dump {
 
 // each visits the ID of each goroutine, and its text from its state on.
 func (d *dump) each(visit func(id uint64, text string)) {
-	for _, text := range strings.Split(d.text, "\n\n") {
+	for text := range strings.SplitSeq(d.text, "\n\n") {
 		head, rest, _ := strings.Cut(text, " [")
 		if id, err := strconv.ParseUint(strings.TrimPrefix(head, "goroutine "), 10, 64); err == nil {
 			visit(id, rest)

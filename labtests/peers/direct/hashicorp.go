@@ -20,7 +20,7 @@ type hashicorpCluster struct {
 type batchCounter struct{ n atomic.Int64 }
 
 // ApplyBatch implements raft.BatchingFSM.
-func (c *batchCounter) ApplyBatch(logs []*raft.Log) []interface{} {
+func (c *batchCounter) ApplyBatch(logs []*raft.Log) []any {
 	n := int64(0)
 	for _, log := range logs {
 		if log.Type == raft.LogCommand {
@@ -28,11 +28,11 @@ func (c *batchCounter) ApplyBatch(logs []*raft.Log) []interface{} {
 		}
 	}
 	c.n.Add(n)
-	return make([]interface{}, len(logs))
+	return make([]any, len(logs))
 }
 
 // Apply implements raft.FSM.
-func (c *batchCounter) Apply(log *raft.Log) interface{} { return c.ApplyBatch([]*raft.Log{log})[0] }
+func (c *batchCounter) Apply(log *raft.Log) any { return c.ApplyBatch([]*raft.Log{log})[0] }
 
 // Snapshot implements raft.FSM.
 func (c *batchCounter) Snapshot() (raft.FSMSnapshot, error) {

@@ -88,7 +88,7 @@ func newRaft(o Options) (*Raft, error) {
 
 // Start proposes a command. The index is exact, for the node appends it at once,
 // under the same lock, after all that the map of indexes knows of.
-func (rf *Raft) Start(command interface{}) (int, int, bool) {
+func (rf *Raft) Start(command any) (int, int, bool) {
 	if rf == nil {
 		return -1, 0, false
 	}

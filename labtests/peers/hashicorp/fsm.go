@@ -35,7 +35,7 @@ type tail struct {
 }
 
 // ApplyBatch implements raft.BatchingFSM.
-func (f *fsm) ApplyBatch(logs []*raft.Log) []interface{} {
+func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	items := make([]host.Item, 0, len(logs))
@@ -46,11 +46,11 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []interface{} {
 		}
 	}
 	f.host.Push(items...)
-	return make([]interface{}, len(logs))
+	return make([]any, len(logs))
 }
 
 // Apply implements raft.FSM.
-func (f *fsm) Apply(log *raft.Log) interface{} { return f.ApplyBatch([]*raft.Log{log})[0] }
+func (f *fsm) Apply(log *raft.Log) any { return f.ApplyBatch([]*raft.Log{log})[0] }
 
 // taken notes a snapshot of the service, unless it is of no use.
 func (f *fsm) taken(index uint64, data []byte) bool {

@@ -97,7 +97,7 @@ func (rf *Raft) leads() bool {
 }
 
 // Start proposes a command; package documentation says how it knows the index.
-func (rf *Raft) Start(command interface{}) (int, int, bool) {
+func (rf *Raft) Start(command any) (int, int, bool) {
 	if rf == nil {
 		return -1, 0, false
 	}

@@ -40,12 +40,12 @@ func newTransport(h *host.Host) *transport {
 
 var msgpack = &codec.MsgpackHandle{}
 
-func pack(b []byte, value interface{}) ([]byte, error) {
+func pack(b []byte, value any) ([]byte, error) {
 	err := codec.NewEncoderBytes(&b, msgpack).Encode(value)
 	return b, err
 }
 
-func unpack(b []byte, value interface{}) error {
+func unpack(b []byte, value any) error {
 	return codec.NewDecoderBytes(b, msgpack).Decode(value)
 }
 
@@ -55,7 +55,7 @@ var (
 )
 
 // call sends a request with what follows it, and takes its answer apart.
-func (t *transport) call(target raft.ServerAddress, kind byte, args, resp interface{}, data []byte) error {
+func (t *transport) call(target raft.ServerAddress, kind byte, args, resp any, data []byte) error {
 	packed, err := pack(nil, args)
 	if err != nil {
 		return err
@@ -124,7 +124,7 @@ func (t *transport) handle(request []byte) []byte {
 	}
 }
 
-func parse(request []byte) (command interface{}, data []byte, err error) {
+func parse(request []byte) (command any, data []byte, err error) {
 	if len(request) == 0 {
 		return nil, nil, errRequest
 	}
@@ -149,7 +149,7 @@ func parse(request []byte) (command interface{}, data []byte, err error) {
 }
 
 // isHeartbeat tells what raft wants to have on its fast path.
-func isHeartbeat(command interface{}) bool {
+func isHeartbeat(command any) bool {
 	a, ok := command.(*raft.AppendEntriesRequest)
 	return ok && a.Term != 0 && len(a.Addr) > 0 && a.PrevLogEntry == 0 && a.PrevLogTerm == 0 && len(a.Entries) == 0 && a.LeaderCommitIndex == 0
 }

@@ -114,12 +114,13 @@ func (c *campaign) run(ctx context.Context) error {
 func (c *campaign) tryMutation(ctx context.Context, n int) error {
 	number := strconv.Itoa(n)
 	tests := slices.DeleteFunc(slices.Clone(c.tests), func(t *test) bool { return !slices.Contains(t.reaches, number) })
-	detail := fmt.Sprint("tests that reach it: ", len(tests))
+	var detail strings.Builder
+	detail.WriteString(fmt.Sprint("tests that reach it: ", len(tests)))
 	var spent time.Duration
 	for i, t := range tests {
 		spent += t.cost()
 		if c.budget > 0 && spent > c.budget {
-			detail += fmt.Sprint(", over the budget: ", len(tests)-i)
+			detail.WriteString(fmt.Sprint(", over the budget: ", len(tests)-i))
 			break
 		}
 		result, err := t.try(ctx, number)
@@ -131,7 +132,7 @@ func (c *campaign) tryMutation(ctx context.Context, n int) error {
 			return nil
 		}
 	}
-	c.report(c.sample[n], false, detail)
+	c.report(c.sample[n], false, detail.String())
 	return nil
 }
 

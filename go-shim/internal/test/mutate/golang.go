@@ -139,7 +139,7 @@ func (p goPackage) build(ctx context.Context, work string) ([]*test, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, name := range strings.Fields(names) {
+		for name := range strings.FieldsSeq(names) {
 			command := []string{program, "-test.failfast", "-test.run=^" + name + "$"}
 			tests = append(tests, &test{name: suite + "/" + name, dir: dir, command: command, mayFlake: true})
 		}

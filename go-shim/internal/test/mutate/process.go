@@ -118,7 +118,7 @@ func (a *activity) add(pid string) {
 			a.isBusy = true
 		}
 		children, _ := os.ReadFile(thread + "/children")
-		for _, child := range strings.Fields(string(children)) {
+		for child := range strings.FieldsSeq(string(children)) {
 			a.add(child)
 		}
 	}

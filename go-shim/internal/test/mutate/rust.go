@@ -89,7 +89,7 @@ func (c crate) build(ctx context.Context, work string) ([]*test, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, name := range strings.Fields(strings.ReplaceAll(names, ": test\n", "\n")) {
+		for name := range strings.FieldsSeq(strings.ReplaceAll(names, ": test\n", "\n")) {
 			command := []string{built.Executable, "--exact", name}
 			tests = append(tests, &test{name: built.Target.Name + "/" + name, dir: dir, command: command})
 		}

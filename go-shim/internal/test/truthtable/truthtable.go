@@ -21,7 +21,7 @@ func (in Inputs) Is(name string) bool { return in[name] == "yes" }
 func Check(t testing.TB, table string, decide func(Inputs) string) {
 	t.Helper()
 	var lines [][]string
-	for _, line := range strings.Split(strings.TrimSpace(table), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSpace(table), "\n") {
 		lines = append(lines, strings.Fields(line))
 	}
 	names, rows := lines[0][:len(lines[0])-1], lines[1:]

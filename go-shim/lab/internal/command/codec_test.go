@@ -26,7 +26,7 @@ type (
 	}
 	envelope struct {
 		Client int64
-		Req    interface{}
+		Req    any
 	}
 	kvOp struct {
 		Kind, Key, Value string
@@ -86,16 +86,16 @@ func (m *moody) GobDecode(b []byte) error {
 }
 
 func init() {
-	for _, value := range []interface{}{
+	for _, value := range []any{
 		named(0), namedBytes(nil), op{}, &envelope{}, kvOp{}, &shardOp{}, nothing{}, withTime{}, withAnys{}, withHidden{},
-		hidden{}, unsendable{}, moody{}, asking{}, suit(1), map[string]int{}, []named{}, [2]int{}, []interface{}{},
+		hidden{}, unsendable{}, moody{}, asking{}, suit(1), map[string]int{}, []named{}, [2]int{}, []any{},
 	} {
 		gob.Register(value)
 	}
 }
 
 // commands come back as they are.
-var commands = []interface{}{
+var commands = []any{
 	nil, false, true,
 	0, 1, -1, 63, 64, -64, -65, math.MaxInt64, math.MinInt64,
 	int8(math.MinInt8), int16(math.MinInt16), 'x', int64(math.MinInt64), int64(0),
@@ -108,7 +108,7 @@ var commands = []interface{}{
 	&envelope{Client: 3, Req: op{Key: "k"}}, &envelope{Req: named(3)}, &envelope{Req: &envelope{Req: kvOp{Seq: 3}}}, &envelope{},
 	kvOp{"Append", "k", "x 0 1 y", 1 << 61, 3}, &shardOp{9, [10]int{9: 2}, map[int][]string{1: {"a", "b"}}, []kvOp{{}, {Key: "k"}}},
 	withAnys{[]any{1, op{Key: "k"}}}, withAnys{[]any{kvOp{}, "x"}}, &envelope{Req: withAnys{[]any{nothing{}}}},
-	map[string]int{"a": 1}, []named{1, 2}, [2]int{3, 4}, []interface{}{1, "x", op{Key: "k"}},
+	map[string]int{"a": 1}, []named{1, 2}, [2]int{3, 4}, []any{1, "x", op{Key: "k"}},
 	[]int{1, 2, 3}, []string{"a"},
 }
 
@@ -136,7 +136,7 @@ func TestCommandsKeepTypeAndValue(t *testing.T) {
 func TestUnencodableCommands(t *testing.T) {
 	c := NewCodec(Options{})
 	for _, test := range []struct {
-		command interface{}
+		command any
 		want    string
 	}{
 		{stranger{}, "not registered"},
@@ -201,9 +201,9 @@ type countingEncoder struct {
 	used *int
 }
 
-func (e countingEncoder) Encode(v interface{}) error {
+func (e countingEncoder) Encode(v any) error {
 	*e.used++
-	if _, ok := v.(*interface{}); !ok {
+	if _, ok := v.(*any); !ok {
 		panic("a command is to be encoded through a pointer to its interface")
 	}
 	return e.Encoder.Encode(v)
@@ -214,7 +214,7 @@ type countingDecoder struct {
 	used *int
 }
 
-func (d countingDecoder) Decode(v interface{}) error {
+func (d countingDecoder) Decode(v any) error {
 	*d.used++
 	return d.Decoder.Decode(v)
 }
@@ -226,7 +226,7 @@ func TestTheLabsCodecIsUsed(t *testing.T) {
 		NewEncoder: func(w io.Writer) Encoder { return countingEncoder{gob.NewEncoder(w), &encoded} },
 		NewDecoder: func(r io.Reader) Decoder { return countingDecoder{gob.NewDecoder(r), &decoded} },
 	})
-	for _, command := range []interface{}{op{Key: "k"}, 5, op{Key: "l"}, op{}} {
+	for _, command := range []any{op{Key: "k"}, 5, op{Key: "l"}, op{}} {
 		b, err := c.Encode(command)
 		if err != nil {
 			t.Fatal(err)
@@ -245,7 +245,7 @@ func TestTheLabsCodecIsUsed(t *testing.T) {
 func TestCommandsAreCompact(t *testing.T) {
 	c := NewCodec(Options{OneProcess: true})
 	for _, test := range []struct {
-		command interface{}
+		command any
 		most    int
 	}{{5, 2}, {-5, 2}, {100, 3}, {math.MaxInt64, 11}, {"abc", 4}, {[]byte("abc"), 4}, {nil, 1}} {
 		if encoded, err := c.Encode(test.command); err != nil || len(encoded) > test.most {

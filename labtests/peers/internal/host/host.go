@@ -93,7 +93,7 @@ func (h *Host) RPC(server int, request []byte) (reply []byte, ok bool) {
 
 // Encode encodes a command, behind the bytes of prefix. It panics with a hint
 // if that cannot be done, as Pontoon does.
-func (h *Host) Encode(prefix []byte, command interface{}) []byte {
+func (h *Host) Encode(prefix []byte, command any) []byte {
 	encoded, err := h.Commands.Encode(command)
 	if err != nil {
 		panic(fmt.Sprintf("Start: %v: commands of type %T have to be registered, with labgob.Register or gob.Register", err, command))

@@ -17,7 +17,7 @@ func TestDeadlockInVirtualTimeIsNotBlamedOnTheMachine(t *testing.T) {
 		real, deadlock bool
 	}{{"call-stuck", false, true}, {"lock-held", false, true}, {"call-stuck", true, false}, {"apply-stalled", false, false}} {
 		rule := observations[slices.IndexFunc(observations, func(r explain.Rule) bool { return r.ID == c.rule })]
-		run := &passes.Run{Outcome: virtual.Outcome{Late: true, Reason: "late" + virtual.RaiseTimeout}, Blame: "the machine"}
+		run := &passes.Run{Late: true, Reason: "late" + virtual.RaiseTimeout, Blame: "the machine"}
 		(&Tracer{real: c.real, lines: InReplay}).noteDeadlock(run, []explain.Finding{{Rule: rule}})
 		namesLocks := strings.Contains(strings.Join(run.Explained, " "), "locks")
 		if (run.Blame == "") != c.deadlock || (run.Reason == "late") != c.deadlock || namesLocks != c.deadlock {

@@ -8,7 +8,6 @@ import (
 	"pontoon.dev/labrun/internal/explain/rules"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/seeds"
-	"pontoon.dev/labrun/internal/virtual"
 )
 
 func TestWhichFailuresAreTriedOnTheReference(t *testing.T) {
@@ -28,7 +27,7 @@ func TestWhichFailuresAreTriedOnTheReference(t *testing.T) {
 			return nil
 		}}
 		found := []explain.Finding{{Rule: rules.StateMachineSafety, Harmless: c.harmless}}
-		if tr.onReference(&passes.Run{Outcome: virtual.Outcome{CPU: c.cpu}}, subject{found: found}, func() { announced = true }); tried != c.tried || announced != tried {
+		if tr.onReference(&passes.Run{CPU: c.cpu}, subject{found: found}, func() { announced = true }); tried != c.tried || announced != tried {
 			t.Errorf("%s: tried is %v, and announced is %v", name, tried, announced)
 		}
 	}

@@ -23,7 +23,7 @@ func newTestTracer(t *testing.T, most int) *Tracer {
 // finish tells it of a run that has recorded events.
 func (tr *Tracer) finish(t *testing.T, pass int, verdict string, events []trace.Event) *passes.Run {
 	t.Helper()
-	run := &passes.Run{Outcome: virtual.Outcome{Test: "TestTwoLeaders2A", Verdict: verdict}, Pass: pass}
+	run := &passes.Run{Test: "TestTwoLeaders2A", Verdict: verdict, Pass: pass}
 	if run.Failed() {
 		run.Failure.Text, run.Blame = "two leaders", "the machine"
 	}
@@ -122,7 +122,7 @@ func TestFindingOfAnAbandonedAttemptIsKept(t *testing.T) {
 // The run keeps its verdict and is explained, and the report does not suggest a command that would reject the trace.
 func TestTraceBeyondTheLimitIsExplainedInParts(t *testing.T) {
 	tr := newTestTracer(t, 100)
-	run := &passes.Run{Outcome: virtual.Outcome{Test: "TestTwoLeaders2A", Verdict: virtual.Fail}, Pass: 1}
+	run := &passes.Run{Test: "TestTwoLeaders2A", Verdict: virtual.Fail, Pass: 1}
 	run.Failure.Text = "two leaders"
 	tr.Begin(run.Test, run.Pass)
 	r, err := trace.Create(filepath.Join(tr.recording, run.Base(), "1.trace"), 0)

@@ -87,8 +87,7 @@ func Command(ctx context.Context, dir string, env []string, name string, args ..
 	cmd.WaitDelay = grace
 	cmd.Cancel = func() error {
 		s := syscall.SIGQUIT
-		var interrupted Interrupted
-		if errors.As(context.Cause(ctx), &interrupted) {
+		if interrupted, ok := errors.AsType[Interrupted](context.Cause(ctx)); ok {
 			s = interrupted.Signal
 		}
 		if s == syscall.SIGPIPE { // which Go programs ignore if it is sent

@@ -41,7 +41,7 @@ type Message struct {
 	Fields []Variable // nil if the Raft has to declare the type
 }
 
-var usualMake = []Parameter{{Role: Peers}, {Role: Me, Variable: Variable{Type: "int"}}, {Role: Storage}, {Role: ApplyCh}}
+var usualMake = []Parameter{{Role: Peers}, {Role: Me, Type: "int"}, {Role: Storage}, {Role: ApplyCh}}
 
 // MessageName returns the name of the messages' type, without its package.
 func (t *Tree) MessageName() string { return cmp.Or(baseName(t.Message.Name), "ApplyMsg") }
@@ -61,7 +61,7 @@ func indexOf(parameters []Parameter, role Role) int {
 func (t *Tree) readMake(h *harness) error {
 	t.readTypes(h.all)
 	count := h.argumentsOfMake()
-	t.Make, t.Message = usualMake, Message{Type: Type{Name: "ApplyMsg"}}
+	t.Make, t.Message = usualMake, Message{Name: "ApplyMsg"}
 	switch file, own := t.ownMake(h, count); {
 	case own != nil:
 		t.Make = own

@@ -46,14 +46,14 @@ func Table(w io.Writer, rows [][]string, left int) {
 		}
 	}
 	for _, row := range rows {
-		line := ""
+		var line strings.Builder
 		for i, cell := range row {
 			format := "%*s  "
 			if i < left {
 				format = "%-*s  "
 			}
-			line += fmt.Sprintf(format, widths[i], cell)
+			line.WriteString(fmt.Sprintf(format, widths[i], cell))
 		}
-		fmt.Fprintln(w, strings.TrimRight(line, " "))
+		fmt.Fprintln(w, strings.TrimRight(line.String(), " "))
 	}
 }

@@ -24,14 +24,14 @@ func (o *Overlay) Describe() string {
 		return text
 	}
 	standing := map[string][]string{} // by who stands in
-	var kept string
+	var kept strings.Builder
 	for _, f := range o.plan.TestedAndBelow() {
 		by := "Pontoon"
 		if f == o.plan.RaftFiles {
 			by = who
 		}
 		if f.Own {
-			kept += ", package " + f.Name + " is the checkout's own"
+			kept.WriteString(", package " + f.Name + " is the checkout's own")
 		} else {
 			standing[by] = append(standing[by], strings.Join(f.Replaced(), " and ")+" of package "+f.Name)
 		}
@@ -40,7 +40,7 @@ func (o *Overlay) Describe() string {
 	for _, by := range slices.Sorted(maps.Keys(standing)) {
 		clauses = append(clauses, by+" replaces "+strings.Join(standing[by], ", "))
 	}
-	return strings.TrimPrefix(strings.Join(clauses, ", ")+kept, ", ")
+	return strings.TrimPrefix(strings.Join(clauses, ", ")+kept.String(), ", ")
 }
 
 // With is how a package is compiled: with Pontoon in it, or as it is.

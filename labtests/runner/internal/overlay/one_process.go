@@ -30,7 +30,8 @@ func (o *Overlay) JoinProcesses() error {
 	if o.plan.RaftFiles != nil && (o.Raft.Attached() || !o.Raft.Own() && o.Raft.Sources() == nil) {
 		lab.Library = o.plan.RaftFiles.Dir
 	}
-	imports := "package " + o.Name + "_test\n"
+	var imports strings.Builder
+	imports.WriteString("package " + o.Name + "_test\n")
 	for _, daemon := range o.Tree.Daemons() {
 		path := o.Tree.DaemonFile(daemon)
 		text, err := os.ReadFile(path)
@@ -41,7 +42,7 @@ func (o *Overlay) JoinProcesses() error {
 		source := rewrite.WithLineDirective(path, strings.Replace(string(text), "//go:build ", "// go:build ", 1))
 		program := &rewrite.Files{Dir: filepath.Join(o.Tree.Src, programsDir, daemon), Name: "main", Texts: map[string]string{"main.go": source}}
 		lab.Programs = append(lab.Programs, o.plan.Include(program).Dir)
-		imports += "\nimport _ " + strconv.Quote(o.Tree.Import+"/"+programsDir+"/"+daemon) + "\n"
+		imports.WriteString("\nimport _ " + strconv.Quote(o.Tree.Import+"/"+programsDir+"/"+daemon) + "\n")
 	}
 	edits, err := oneprocess.Plan(lab)
 	if err != nil {
@@ -50,7 +51,7 @@ func (o *Overlay) JoinProcesses() error {
 	for _, e := range edits {
 		o.plan.Include(o.plan.PackageIn(e.Dir)).Replace(e.File, e.From, e.To, e.Text)
 	}
-	return o.Add(programsName, imports)
+	return o.Add(programsName, imports.String())
 }
 
 // sources returns the files of the package in a directory, without edits and added files.

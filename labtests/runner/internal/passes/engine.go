@@ -100,7 +100,7 @@ func (e *engine) begin(ctx context.Context) bool {
 		e.pass++
 		e.queue = e.order()
 	}
-	run := &Run{Outcome: virtual.Outcome{Test: e.queue[0]}, Pass: e.pass, Begin: time.Now()}
+	run := &Run{Test: e.queue[0], Pass: e.pass, Begin: time.Now()}
 	e.queue = e.queue[1:]
 	e.running[run] = run.Test
 	run.Fallback = e.realTime[run.Test]

@@ -324,7 +324,7 @@ func TestFailFastLeavesOutTheRest(t *testing.T) {
 
 func TestDivergenceOfALibraryNamesHashMaps(t *testing.T) {
 	var text strings.Builder
-	run := &Run{Outcome: virtual.Outcome{Diverged: "the traces differ"}, Seed: 1}
+	run := &Run{Diverged: "the traces differ", Seed: 1}
 	(&Report{Job: &Job{Verify: true, Library: true}, Runs: []*Run{run}}).divergences(&text)
 	if !strings.Contains(text.String(), "HashMap") || strings.Contains(text.String(), "goroutine") {
 		t.Error(text.String())

@@ -114,8 +114,8 @@ func limitedTo(gone, need []bool, limit int) int {
 			n++
 		}
 	}
-	for i := len(gone) - 1; i >= 0; i-- {
-		if gone[i] || need[i] {
+	for i, g := range slices.Backward(gone) {
+		if g || need[i] {
 			continue
 		}
 		if n++; n > limit {

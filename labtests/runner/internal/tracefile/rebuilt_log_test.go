@@ -20,7 +20,7 @@ func TestRebuiltLogHasNoFalseLastEntry(t *testing.T) {
 	} {
 		var lines []trace.Line
 		events := 0
-		for _, text := range strings.Split(c.writes, "; ") {
+		for text := range strings.SplitSeq(c.writes, "; ") {
 			if text == "event" {
 				events++
 				continue

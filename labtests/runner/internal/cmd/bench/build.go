@@ -147,8 +147,8 @@ func (impl *implementation) placeIn(tree *labtree.Tree) error {
 // directory with another Pontoon checkout, a lab tree or a package raft.
 func (b *builder) identify(name string) (*implementation, error) {
 	impl := &implementation{
-		Implementation: benchreport.Implementation{Name: name, About: about[name]},
-		root:           b.root, raft: name, tree: b.tree,
+		Name: name, About: about[name],
+		root: b.root, raft: name, tree: b.tree,
 	}
 	if name == textbook {
 		impl.raft = filepath.Join(b.work, textbook)
@@ -371,8 +371,7 @@ func (b *builder) run(ctx context.Context, dir string, env []string, name string
 	var words bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &words, &words
 	err := gotool.Run(ctx, cmd)
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if _, ok := errors.AsType[*exec.ExitError](err); ok {
 		return "", explain(words.String())
 	}
 	return words.String(), err

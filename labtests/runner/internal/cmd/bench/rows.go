@@ -215,7 +215,7 @@ var sections = []section{
 
 // testSection returns the tests of a tree, but for those that are Pontoon's own.
 func testSection(tree *labtree.Tree) section {
-	s := section{Section: benchreport.Section{
+	s := section{
 		ID: "tests", Title: "The lab's tests",
 		Terms: []string{
 			"Each test in a process of its own, in real time; seconds, RPCs and bytes as the test itself counts them, CPU of its whole process.",
@@ -224,8 +224,7 @@ func testSection(tree *labtree.Tree) section {
 		Figures: []benchreport.Figure{
 			{Key: "seconds", Name: "time", Unit: "s"}, benchreport.TestRPCs,
 			benchreport.TestBytes, {Key: "cpu_s", Name: "CPU", Unit: "s", Log: true},
-		},
-	}}
+		}}
 	for _, test := range tree.Tests {
 		if name := testName(test); name != "" && !strings.HasPrefix(name, "Hard") {
 			s.rows = append(s.rows, row{mode: "test", test: name, part: test.Part[1:]})

@@ -34,9 +34,9 @@ func TestTake(t *testing.T) {
 func TestWrite(t *testing.T) {
 	tree := &labtree.Tree{Year: 2021}
 	rows := []Row{
-		{Checkout: Checkout{Dir: "/labs/mine", Tree: tree}, Package: &labtree.Tree{Dir: "/labs/mine/src/kvraft"}, Parts: []string{"2A", "2B"}, Passed: 9, Failed: 1, Time: 61250 * time.Millisecond, RPCs: 700},
-		{Checkout: Checkout{Dir: "/labs/bad"}, RPCs: -1, Remark: "has no config.go"},
-		{Checkout: Checkout{Dir: "/labs/slow", Tree: tree}, Passed: 3, CheckTimeouts: 2, RPCs: -1},
+		{Dir: "/labs/mine", Tree: tree, Package: &labtree.Tree{Dir: "/labs/mine/src/kvraft"}, Parts: []string{"2A", "2B"}, Passed: 9, Failed: 1, Time: 61250 * time.Millisecond, RPCs: 700},
+		{Dir: "/labs/bad", RPCs: -1, Remark: "has no config.go"},
+		{Dir: "/labs/slow", Tree: tree, Passed: 3, CheckTimeouts: 2, RPCs: -1},
 	}
 	var out strings.Builder
 	if err := Write(&out, rows); err != nil {

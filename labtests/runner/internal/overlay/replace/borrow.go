@@ -256,7 +256,8 @@ func (l *lender) copied() string {
 		fmt.Fprintf(&body, "\n%s%s\n", loan.word, l.text[from.Offset:to.Offset])
 		loan.addQualifiers(uses)
 	}
-	text := "package " + l.file.Name.Name + "\n"
+	var text strings.Builder
+	text.WriteString("package " + l.file.Name.Name + "\n")
 	rewrite.NameImports(l.file)
 	for _, spec := range l.file.Imports {
 		path, _ := strconv.Unquote(spec.Path.Value)
@@ -265,10 +266,10 @@ func (l *lender) copied() string {
 			name = spec.Name.Name
 		}
 		if uses[name] {
-			text += "\nimport " + name + " " + spec.Path.Value + "\n"
+			text.WriteString("\nimport " + name + " " + spec.Path.Value + "\n")
 		}
 	}
-	return text + body.String()
+	return text.String() + body.String()
 }
 
 // addQualifiers adds the x of each x.Name in the declaration, unless its file declares x.

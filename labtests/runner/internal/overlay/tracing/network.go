@@ -153,8 +153,8 @@ func (p *parsed) texts(at token.Pos) []string {
 				continue
 			}
 			if body, ok := object.Type().Underlying().(*types.Struct); ok {
-				for i := range body.NumFields() {
-					if field := body.Field(i); isText(field.Type()) {
+				for field := range body.Fields() {
+					if isText(field.Type()) {
 						found = append(found, asString(name+"."+field.Name(), field.Type()))
 					}
 				}

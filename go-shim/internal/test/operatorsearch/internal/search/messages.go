@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"regexp"
+	"strings"
 )
 
 var (
@@ -30,10 +31,11 @@ func (h handler) WithAttrs([]slog.Attr) slog.Handler             { return h }
 func (h handler) WithGroup(string) slog.Handler                  { return h }
 
 func (h handler) Handle(_ context.Context, record slog.Record) error {
-	text := record.Message
+	var text strings.Builder
+	text.WriteString(record.Message)
 	for attr := range record.Attrs {
-		text += " " + attr.String()
+		text.WriteString(" " + attr.String())
 	}
-	h(text)
+	h(text.String())
 	return nil
 }
