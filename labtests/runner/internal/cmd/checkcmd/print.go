@@ -117,6 +117,9 @@ func (report *Report) printVerdict(w io.Writer) {
 	}
 	found := fmt.Sprintf("%s\t%s: %s, %d advice", verdict, strings.Join(parts, " "),
 		layout.Count(len(report.Findings), "finding"), len(report.Advice))
+	if n := len(report.Unfinished) + len(report.Schedules.Unfinished); n > 0 {
+		found += fmt.Sprintf(", %s unfinished", layout.Count(n, "run"))
+	}
 	if len(report.Scenarios) == 0 {
 		fmt.Fprintf(w, "%s (%.1fs)\n", found, report.Wall)
 		return
