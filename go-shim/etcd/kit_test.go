@@ -287,7 +287,7 @@ func (c *cluster) send(s *server, messages []Message) {
 		if m.typ == pb.MsgSnap && !c.asStored {
 			// etcd's server sends what it has applied by now.
 			term, _ := s.storage.Term(s.applied)
-			m.snapshot = new(newSnapshot(encode(s.log), s.applied, term, s.members))
+			m.snapshot = snapshotPointer(new(newSnapshot(encode(s.log), s.applied, term, s.members)))
 		}
 		c.queue = append(c.queue, m.wire())
 	}
