@@ -81,7 +81,11 @@ func (c *dialedConn) Read(b []byte) (int, error) {
 	if c.isClosed.Load() {
 		return 0, net.ErrClosed
 	}
-	return c.Conn.Read(b)
+	n, err := c.Conn.Read(b)
+	if err != nil && c.isClosed.Load() { // it may be the deadline of abort
+		err = net.ErrClosed
+	}
+	return n, err
 }
 
 // await reports whether done is closed in time. The deadline applies only if the program's code can be the cause.
