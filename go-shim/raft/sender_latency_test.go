@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -131,6 +132,34 @@ func TestReadsWaitForNoDisk(t *testing.T) {
 		expectAtMost(t, "a read on the leader", got.leaderRead, 2*cell.roundTrip)
 		expectAtMost(t, "a read on a follower", got.followerRead, 3*cell.roundTrip+cell.roundTrip/4)
 		expectAtMost(t, "a write", got.write, cell.roundTrip+2*slowSync)
+	})
+}
+
+// A request that left during a short save would wait for the follower's, and make the next one wait too.
+func TestWritesOnShortSavesWaitForOneAndAHalfSyncs(t *testing.T) {
+	const save, roundTrip = 1200 * time.Microsecond, 100 * time.Microsecond
+	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
+		leader, _ := latencyCell{voters: 3, roundTrip: roundTrip}.start(c)
+		for _, store := range c.Stores {
+			store.SetDelay(save)
+		}
+		const count = 2000
+		var total atomic.Int64
+		var calls sync.WaitGroup
+		for range count {
+			time.Sleep(170 * time.Microsecond)
+			calls.Go(func() {
+				began := time.Now()
+				if _, err := leader.Propose(c.Context(), []byte("x")); err != nil {
+					c.Error(err)
+				}
+				total.Add(int64(time.Since(began)))
+			})
+		}
+		calls.Wait()
+		if mean, limit := time.Duration(total.Load()/count), save*3/2+3*roundTrip; mean > limit {
+			c.Errorf("a write takes %v, want at most %v", mean, limit)
+		}
 	})
 }
 

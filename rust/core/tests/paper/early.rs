@@ -120,6 +120,25 @@ fn rule_71_heartbeats_continue_during_a_long_write() {
     assert_eq!(server.raft.take_early(server.now_ms + 150).len(), 2);
 }
 
+#[test]
+fn a_leader_collects_entries_twice_as_long_during_its_write() {
+    for ends_write in [false, true] {
+        let mut server = server().service().tune(|config| config.coalesce_ms = 10).lead();
+        server.is_acked_by(2).is_acked_by(3);
+        server.waits(20).is_acked_by(2).is_acked_by(3);
+        server.raft.propose(server.now_ms, "a".into()).unwrap();
+        let work = server.takes();
+        server.raft.propose(server.now_ms, "b".into()).unwrap();
+        if ends_write {
+            server.finish(work);
+        }
+        let due_ms = server.now_ms + if ends_write { 10 } else { 20 };
+        assert_eq!(server.raft.deadline_ms(), due_ms);
+        assert_eq!(server.raft.take_early(due_ms - 1).len(), 0);
+        assert_eq!(server.raft.take_early(due_ms).len(), 2);
+    }
+}
+
 /// A follower in term 2 that has stored entry 1, and is writing entry 2, which it knows to be committed.
 fn writing_follower(builder: ServerBuilder) -> (Server, Work) {
     let mut server = builder.term(2).log("2:a").start();
