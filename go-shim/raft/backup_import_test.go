@@ -159,6 +159,10 @@ func TestOtherDataAfterACheckpointIsCorrupt(t *testing.T) {
 func TestPreloadedServerThatHasAppliedACommandStarts(t *testing.T) {
 	runLedgers(t, 1, nil, func(c *ledgers) {
 		c.write(1, 1)
+		applied := c.Nodes[1].State().AppliedIndex
+		c.Crash(1)
+		c.fsms[1] = database(applied, c.written...) // its index is only in the page cache
+		c.Start(1)
 		c.Crash(1)
 		c.fsms[1], c.written = database(0, "loaded"), append([]string{"loaded"}, c.written...)
 		c.Start(1)
