@@ -42,7 +42,7 @@ pub struct Config {
     /// The longest time that a leader delays an AppendEntries in order to batch. While a request to
     /// a follower is in flight, newer entries wait up to this long, and are then sent together. A
     /// new commit index also waits up to this long for a request that can carry it. With
-    /// [`Profile::Service`], both wait twice as long while the leader's own write is outstanding.
+    /// [`Profile::Service`], both wait up to twice as long at the start of the leader's own write.
     pub coalesce_ms: u64,
     /// The most AppendEntries requests with entries that may be in flight to one follower.
     pub max_inflight: usize,

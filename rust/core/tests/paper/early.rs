@@ -121,7 +121,7 @@ fn rule_71_heartbeats_continue_during_a_long_write() {
 }
 
 #[test]
-fn a_leader_collects_entries_twice_as_long_during_its_write() {
+fn a_leader_collects_entries_twice_as_long_at_the_start_of_its_write() {
     for ends_write in [false, true] {
         let mut server = server().service().tune(|config| config.coalesce_ms = 10).lead();
         server.is_acked_by(2).is_acked_by(3);
@@ -136,6 +136,8 @@ fn a_leader_collects_entries_twice_as_long_during_its_write() {
         assert_eq!(server.raft.deadline_ms(), due_ms);
         assert_eq!(server.raft.take_early(due_ms - 1).len(), 0);
         assert_eq!(server.raft.take_early(due_ms).len(), 2);
+        server.raft.propose(due_ms, "c".into()).unwrap();
+        assert_eq!(server.raft.deadline_ms(), due_ms + 10);
     }
 }
 
