@@ -171,7 +171,7 @@ pub struct AppendEntries {
     pub term: Term,
     /// The request's sequence number, unique within the leader's term. Its upper bits say whether the reply
     /// may overtake earlier ones, and with [`Config::read_lease`](crate::Config::read_lease) for how long the
-    /// leader asks the follower to withhold its vote. A transport must therefore carry all 64 bits.
+    /// leader asks the follower to withhold its vote. A transport must therefore carry all of them; the highest is 0.
     pub seq: u64,
     /// Index of the entry before `entries`.
     pub prev_log_index: Index,

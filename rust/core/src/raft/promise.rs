@@ -2,15 +2,16 @@
 //!
 //! | bits | meaning |
 //! |---|---|
-//! | 0 to 46 | They count the requests, and last for four years without a restart, at a million per second. |
+//! | 0 to 45 | They count the requests, and last for two years without a restart, at a million per second. |
+//! | 46 | [`MAY_OVERTAKE`] |
 //! | 47 | [`HAS_OVERTAKEN`] |
 //! | 48 to 62 | For how long a server withholds its vote (rule 88). A leader that uses leases puts its own promise there, and the follower lowers it to its promise in the reply. |
-//! | 63 | [`MAY_OVERTAKE`] |
+//! | 63 | Always 0, because some formats have only signed integers. |
 
 use crate::config::{Config, Profile};
 
 /// In a heartbeat: its reply may leave before the acknowledgements of earlier requests (rule 115).
-pub(crate) const MAY_OVERTAKE: u64 = 1 << 63;
+pub(crate) const MAY_OVERTAKE: u64 = 1 << 46;
 /// In the reply to such a heartbeat: it has left during a write, so it does not show that any data is lost.
 pub(crate) const HAS_OVERTAKEN: u64 = 1 << 47;
 
@@ -46,7 +47,7 @@ pub(crate) fn reply_seq(config: &Config, seq: u64) -> u64 {
 
 /// A sequence number without its time and its flags.
 pub(crate) fn counter(seq: u64) -> u64 {
-    seq % HAS_OVERTAKEN
+    seq % MAY_OVERTAKE
 }
 
 pub(crate) fn may_overtake(seq: u64) -> bool {
@@ -72,6 +73,13 @@ fn encode(time_ms: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_sequence_number_fits_a_signed_integer() {
+        let seq = encode(1 << 40) | MAY_OVERTAKE | HAS_OVERTAKEN | 77;
+        assert!(i64::try_from(seq).is_ok());
+        assert_eq!((counter(seq), time_ms(seq)), (77, 1 << 40));
+    }
 
     #[test]
     fn times_are_rounded_down_and_keep_their_order() {

@@ -4,7 +4,7 @@ use crate::kit::*;
 use pontoon_core::{AppendEntriesReply, Appended, Config, Delivery, Envelope, Label, Message, Raft, Role, Work};
 
 /// The flags in a sequence number.
-const MAY_OVERTAKE: u64 = 1 << 63;
+const MAY_OVERTAKE: u64 = 1 << 46;
 const HAS_OVERTAKEN: u64 = 1 << 47;
 
 /// A leader of term 2 that is writing entry 1. Both followers have acknowledged it.
