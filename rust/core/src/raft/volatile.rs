@@ -10,7 +10,8 @@ use crate::config::Profile;
 use crate::leadership::Leadership;
 use crate::{Index, Term};
 
-/// How far a volatile state machine may be ahead of the disk, by [`Payload::cost`](crate::Payload::cost).
+/// The bounds of how far a volatile state machine may be ahead of the disk, by [`Payload::cost`](crate::Payload::cost).
+pub(super) const AHEAD_BYTES_MIN: usize = 128 << 10;
 const AHEAD_BYTES_MAX: usize = 16 << 20;
 
 impl Raft {
@@ -18,8 +19,8 @@ impl Raft {
     /// and the log. The default is `false`, and the call has no effect with [`Profile::Lab`].
     ///
     /// [`next_apply`](Raft::next_apply) then returns committed commands before this server's own write of them has
-    /// ended, by at most 16 MiB. With [`take_early`](Raft::take_early), a client thus waits only for the fastest
-    /// majority of the disks. Membership changes and snapshots still wait for the write.
+    /// ended, by 128 KiB to 16 MiB, depending on the disk's rate. With [`take_early`](Raft::take_early), a client thus
+    /// waits only for the fastest majority of the disks. Membership changes and snapshots still wait for the write.
     pub fn set_volatile_state_machine(&mut self, is_volatile: bool) {
         self.is_volatile = is_volatile && self.config.profile == Profile::Service;
     }
@@ -37,11 +38,26 @@ impl Raft {
             .first_change(stable + 1, commit)
             .map_or(commit, |index| index - 1);
         let ahead_bytes = self.log.cost_after(stable) - self.log.cost_after(last_command);
-        if ahead_bytes <= AHEAD_BYTES_MAX {
+        if ahead_bytes <= self.ahead_bytes_max {
             last_command
         } else {
             stable
         }
+    }
+
+    /// A batch has stored entries of `bytes`. Whatever is applied ahead goes into the next write, and all callers may
+    /// then wait for its end. So the distance is what the disk writes in an eighth of an election timeout (rule 118).
+    pub(super) fn adapt_distance_ahead(&mut self, bytes: usize) {
+        let allowed_ms = self.config.election_timeout_ms_min / 8;
+        let took_ms = self.now_ms - self.pending.taken_ms;
+        // A disk may slow down at any time, so the distance is at most four times a write that it has done.
+        let at_its_rate = (bytes as u64).saturating_mul(allowed_ms) / took_ms.max(allowed_ms / 4).max(1);
+        // A short write may be mostly its sync, and then says nothing against a larger distance.
+        let least = match took_ms <= allowed_ms {
+            true => self.ahead_bytes_max,
+            false => AHEAD_BYTES_MIN,
+        };
+        self.ahead_bytes_max = least.max(at_its_rate.min(AHEAD_BYTES_MAX as u64) as usize);
     }
 
     /// The leader of `term` has committed its log up to `leader_commit`. It may not know yet that this server has

@@ -1,11 +1,15 @@
 //! A server whose own disk is slower than a majority's.
 
 use crate::kit::*;
-use pontoon_core::{Apply, SnapshotError, Work};
+use pontoon_core::{Apply, Payload, SnapshotError, Work};
 
 /// A service's leader of term 1, whose followers have its first entry.
 fn leader(is_volatile: bool) -> Server {
-    let mut server = server().service().lead();
+    leader_from(server().service(), is_volatile)
+}
+
+fn leader_from(setup: ServerBuilder, is_volatile: bool) -> Server {
+    let mut server = setup.lead();
     server.raft.set_volatile_state_machine(is_volatile);
     server.is_acked_by(2).is_acked_by(3).waits(10);
     server.is_acked_by(2).is_acked_by(3).sent();
@@ -76,17 +80,42 @@ fn rule_118_a_received_snapshot_waits_for_the_disk() {
     assert!(matches!(server.raft.next_apply(1), Some(Apply::Snapshot(_))));
 }
 
+/// Writes each `(KiB, ms)`, and returns for how many KiB the leader then applies commands during a write.
+fn distance_kib_after(writes: &[(usize, u64)]) -> u64 {
+    let command = |kib: usize| "x".repeat((kib << 10) - Payload::Command("".into()).cost());
+    let setup = server().service().tune(|config| {
+        (config.election_timeout_ms_min, config.election_timeout_ms_max) = (1000, 2000);
+    });
+    let mut server = leader_from(setup, true);
+    for &(kib, ms) in writes {
+        let work = begins_write(&mut server, &command(kib));
+        server.is_acked_by(2).is_acked_by(3).now_ms += ms;
+        server.finish(work);
+        server.work();
+    }
+    let stored = server.raft.status().delivered_index;
+    let _work = begins_write(&mut server, &command(64));
+    server.is_acked_by(2).is_acked_by(3);
+    for _ in 0..300 {
+        commits_early(&mut server, &command(64));
+    }
+    assert_eq!(server.commit(), stored + 301);
+    (server.raft.status().delivered_index - stored) * 64
+}
+
 #[test]
 fn rule_118_the_distance_is_bounded() {
-    let mut server = leader(true);
-    let _work = begins_write(&mut server, "a");
-    server.is_acked_by(2).is_acked_by(3);
-    let command = "x".repeat(1 << 20);
-    for _ in 0..20 {
-        commits_early(&mut server, &command);
-    }
-    let status = server.raft.status();
-    assert_eq!((status.commit_index, status.delivered_index), (22, 17));
+    assert_eq!(distance_kib_after(&[]), 128);
+    assert_eq!(distance_kib_after(&[(8 << 10, 1)]), 16 << 10);
+}
+
+#[test]
+fn rule_118_the_distance_follows_the_disk() {
+    assert_eq!(distance_kib_after(&[(512, 50)]), 1280);
+    assert_eq!(distance_kib_after(&[(512, 0)]), 2048, "at most four writes");
+    assert_eq!(distance_kib_after(&[(512, 50), (1, 50)]), 1280, "only a sync");
+    assert_eq!(distance_kib_after(&[(512, 50), (512, 250)]), 256);
+    assert_eq!(distance_kib_after(&[(512, 50), (64, 250)]), 128);
 }
 
 #[test]

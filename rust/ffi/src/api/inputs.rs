@@ -29,7 +29,7 @@ pub unsafe extern "C" fn pontoon_tick(node: PontoonNode, now_ms: u64, step: *mut
 /// Passes the node a message from another server. `data` and `len` are the sender's
 /// PontoonMessage.data.
 ///
-/// If the message is a request, pontoon_work later returns exactly one reply to it. Pass any ID as
+/// If the message is a request, pontoon_work or pontoon_early later returns its one reply. Pass any ID as
 /// `ticket`: the reply will carry the same ID, so that you can match it to the request. If the
 /// message is a reply, `ticket` is ignored.
 ///
