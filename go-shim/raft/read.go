@@ -29,16 +29,21 @@ type reads struct {
 	pause   time.Duration // before the next attempt, if the transport reports a loss
 	// needNoRound is true if the latest request had its index immediately, as with a lease or a sole voter.
 	needNoRound bool
+	// The leader's Handle waits for a round trip with each of a follower's requests. If the transport may queue them,
+	// they would add up, so a follower then sends one at a time.
+	mayQueue, isOneAtATime bool
 }
 
 // isDue reports whether calls wait for the next round.
-func (rs *reads) isDue() bool { return rs.next != nil && (len(rs.requested) == 0 || rs.follow == 0) }
+func (rs *reads) isDue() bool {
+	return rs.next != nil && (len(rs.requested) == 0 || rs.follow == 0 && !rs.isOneAtATime)
+}
 
 func (rs *reads) isInFlight() bool { return len(rs.requested) > 0 || rs.checkID != 0 }
 
 // followAt returns when waiting calls become due, or core.NoDeadline.
 func (rs *reads) followAt() uint64 {
-	if rs.next == nil || rs.isDue() {
+	if rs.next == nil || rs.isDue() || rs.isOneAtATime {
 		return core.NoDeadline
 	}
 	return rs.follow.at()
@@ -150,6 +155,7 @@ func (r *replica) mayCheckRead() bool {
 func (r *replica) requestReadIndex() {
 	rs, now := &r.reads, r.now()
 	rs.id++
+	rs.isOneAtATime = rs.mayQueue && r.state.Role != core.Leader
 	if group := rs.next; group != nil {
 		group.id, group.requestedAt = rs.id, r.timer.elapsed
 		rs.requested, rs.next = append(rs.requested, group), nil

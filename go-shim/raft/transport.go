@@ -9,7 +9,8 @@ import "pontoon.dev/go-shim/internal/core"
 // The destination's transport passes each request to Node.Handle, and sends the result back as the
 // reply. Handle waits for storage, so that transport needs a goroutine per request or a queue per
 // sender. Any server may send to any other, and a request can be 33 MiB long. Treat requests as
-// opaque: not all are Raft messages.
+// opaque: not all are Raft messages. Because of such queues, a follower has one read request in
+// flight at a time, unless its transport is or embeds one of Pontoon's.
 //
 // A leader cannot tell a lost request from a slow one, so by default it resends unacknowledged data
 // after about one second per MiB. On a slow link that sends data twice. A transport can avoid this

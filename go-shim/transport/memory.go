@@ -65,6 +65,7 @@ func (n *Network) Endpoint(id uint64) *Endpoint { return &Endpoint{network: n, i
 
 // Endpoint is one server's raft.Transport on a Network.
 type Endpoint struct {
+	concurrentMark
 	network *Network
 	id      uint64
 }

@@ -10,12 +10,16 @@ import (
 	"sync"
 	"time"
 
+	"pontoon.dev/go-shim/internal/concurrent"
 	"pontoon.dev/go-shim/internal/stack"
 	"pontoon.dev/go-shim/transport"
 )
 
+type concurrentMark = concurrent.Mark
+
 // Endpoint is a server's raft.Transport and raft.Fetcher on a Network.
 type Endpoint struct {
+	concurrentMark
 	network *Network
 	host    uint64
 	locate  func(id uint64) (host uint64, err error)
@@ -24,7 +28,7 @@ type Endpoint struct {
 // Endpoint returns the transport for the node that runs on the given simulated host. The transport
 // ignores Member.Address, and always sends a request for server N to host N.
 func (n *Network) Endpoint(host uint64) *Endpoint {
-	return &Endpoint{n, host, func(id uint64) (uint64, error) { return id, nil }}
+	return &Endpoint{network: n, host: host, locate: func(id uint64) (uint64, error) { return id, nil }}
 }
 
 // Send implements raft.Transport.
@@ -153,7 +157,7 @@ type AddressedEndpoint struct {
 // that its Member.Address names. The function Address returns a host's address.
 func (n *Network) AddressedEndpoint(host uint64) *AddressedEndpoint {
 	e := &AddressedEndpoint{}
-	e.Endpoint = &Endpoint{n, host, func(id uint64) (uint64, error) {
+	e.Endpoint = &Endpoint{network: n, host: host, locate: func(id uint64) (uint64, error) {
 		stored, _ := e.addresses.Load(id)
 		address, _ := stored.(string)
 		return parseAddress(address)

@@ -1,0 +1,14 @@
+// Package concurrent marks the transports whose destination handles each request without waiting for an earlier one.
+// Any other transport may have a queue per sender, as raft.Transport allows.
+package concurrent
+
+// Mark is embedded in such a transport.
+type Mark struct{}
+
+func (Mark) isConcurrent() {}
+
+// Is reports whether transport embeds a Mark.
+func Is(transport any) bool {
+	_, ok := transport.(interface{ isConcurrent() })
+	return ok
+}
