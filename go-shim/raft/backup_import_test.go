@@ -130,6 +130,7 @@ func TestEverySyncedStateIsProtected(t *testing.T) {
 				c.Crash(1)
 				c.fsms[1] = database(0, "only", "copy")
 				c.rejects(1, raft.ErrNotEmpty, "raft.Import")
+				c.rejects(1, raft.ErrNotEmpty, "interrupted Restore: move its files aside")
 			})
 		})
 	}
