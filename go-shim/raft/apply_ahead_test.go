@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 // A server whose FSM is rebuilt at each start applies commands that it has yet to save.
@@ -153,6 +154,70 @@ func TestLeaderWithATenthOfTheNeededDiskRateHasABoundedBacklog(t *testing.T) {
 		unsaved := (stats.LastIndex - uint64(len(stored.Entries))) * commandBytes
 		if unsaved > aheadBytes+backlogBytes+commandBytes || stats.Rejected == 0 || stats.Role != raft.Leader {
 			c.Errorf("%d bytes are unsaved: %+v", unsaved, stats)
+		}
+	})
+}
+
+// Callers that ran far ahead of such a disk would all wait for one long Save.
+func TestLeaderWithALowDiskRateSlowsItsCallersEvenly(t *testing.T) {
+	const rate, commandBytes, limit = 512 * kib, 32 * kib, 500 * time.Millisecond
+	runBurst(t, 3, rate, nil, func(c *burst) {
+		for id, disk := range c.disks {
+			if id != c.id {
+				disk.bytesPerSecond.Store(fastDisk)
+			}
+		}
+		c.keepsLeader(func() {
+			for i := range 200 {
+				began := time.Now()
+				_, err := c.leader.Propose(c.Context(), numbered(i, commandBytes))
+				if took := time.Since(began); err != nil || took > limit {
+					c.Fatalf("write %d takes %v: %v", i, took, err)
+				}
+			}
+		})
+	})
+}
+
+func TestLeaderWithSlowSyncsDelaysNoLargeCommand(t *testing.T) {
+	runBurst(t, 3, fastDisk, nil, func(c *burst) {
+		c.disks[c.id].syncTime.Store(int64(slowSync))
+		var began time.Time
+		for i := range 100 {
+			if i == 50 { // the leader has measured its disk
+				began = time.Now()
+			}
+			c.expectSuccess(c.propose(c.Context(), 4, 32*kib)())
+		}
+		if mean := time.Since(began) / 50; mean > slowSync/2 {
+			c.Errorf("a write takes %v", mean)
+		}
+	})
+}
+
+func TestShutdownDoesNotHandOverToAFollowerThatHasOnlyApplied(t *testing.T) {
+	runBurst(t, 5, fastDisk, nil, func(c *burst) {
+		slow := c.follower()
+		c.Network.SetLink(c.id, slow, rafttest.Link{}) // it replies first
+		c.disks[slow].syncTime.Store(int64(400 * time.Millisecond))
+		c.expectSuccess(c.propose(c.Context(), 1, 8)())
+		c.expectSuccess([]error{c.Nodes[slow].Read(c.Context())})
+		began := time.Now()
+		c.expectSuccess([]error{c.leader.Shutdown(c.Context())})
+		if next, took := c.Leader().State().ID, time.Since(began); next == slow || took > 100*time.Millisecond {
+			c.Errorf("server %d leads after %v, and the slow one is %d", next, took, slow)
+		}
+	})
+}
+
+// An FSM decides by SnapshotIndex whether its next snapshot is due.
+func TestSnapshotIndexDoesNotWaitForTheSave(t *testing.T) {
+	runBurst(t, 3, fastDisk, nil, func(c *burst) {
+		c.disks[c.id].syncTime.Store(int64(longSave))
+		result, err := c.leader.Propose(c.Context(), nil)
+		c.expectSuccess([]error{err, c.leader.Snapshot(result.Index, []byte("state"))})
+		if got := c.leader.State().SnapshotIndex; got != result.Index {
+			c.Errorf("SnapshotIndex is %d after a snapshot at %d", got, result.Index)
 		}
 	})
 }

@@ -33,7 +33,9 @@ type voterReport struct {
 
 // reportReadiness adds to the reply to a hello how soon this server could serve as leader.
 func (r *replica) reportReadiness(reply *forward.Message) {
-	reply.Applied, reply.HasApplied, reply.Text = r.applier.applied, true, r.obstacle()
+	r.refresh()
+	// A successor must also have stored what it has applied, or its election waits for that Save.
+	reply.Applied, reply.HasApplied, reply.Text = min(r.applier.applied, r.state.StableIndex), true, r.obstacle()
 	reply.DeclinesOffer = reply.Text == "" && r.declinesOffer()
 	if reply.DeclinesOffer && r.avoidsLeadership {
 		reply.Text = busyObstacle // together with DeclinesOffer, this encodes AvoidLeadership
