@@ -5,10 +5,11 @@ package concurrent
 // Mark is embedded in such a transport.
 type Mark struct{}
 
-func (Mark) isConcurrent() {}
+// HandlesConcurrently takes a Mark, so that no other module can declare it.
+func (Mark) HandlesConcurrently(Mark) {}
 
 // Is reports whether transport embeds a Mark.
 func Is(transport any) bool {
-	_, ok := transport.(interface{ isConcurrent() })
+	_, ok := transport.(interface{ HandlesConcurrently(Mark) })
 	return ok
 }
