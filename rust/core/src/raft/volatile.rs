@@ -50,11 +50,11 @@ impl Raft {
     pub(super) fn adapt_distance_ahead(&mut self, bytes: usize) {
         let allowed_ms = self.config.election_timeout_ms_min / 8;
         let took_ms = self.now_ms - self.pending.taken_ms;
-        // A disk may slow down at any time, so the distance is at most four times a write that it has done.
+        // A disk may slow down at any time, so the distance is at most four times a recent write.
         let at_its_rate = (bytes as u64).saturating_mul(allowed_ms) / took_ms.max(allowed_ms / 4).max(1);
-        // A short write may be mostly its sync, and then says nothing against a larger distance.
+        // A short write may be mostly its sync, and then says little against a larger distance.
         let least = match took_ms <= allowed_ms {
-            true => self.ahead_bytes_max,
+            true => AHEAD_BYTES_MIN.max(self.ahead_bytes_max / 2),
             false => AHEAD_BYTES_MIN,
         };
         self.ahead_bytes_max = least.max(at_its_rate.min(AHEAD_BYTES_MAX as u64) as usize);

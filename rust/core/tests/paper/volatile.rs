@@ -91,9 +91,8 @@ fn distance_kib_after(writes: &[(usize, u64)]) -> u64 {
         let work = begins_write(&mut server, &command(kib));
         server.is_acked_by(2).is_acked_by(3).now_ms += ms;
         server.finish(work);
-        server.work();
     }
-    let stored = server.raft.status().delivered_index;
+    let stored = server.commit();
     let _work = begins_write(&mut server, &command(64));
     server.is_acked_by(2).is_acked_by(3);
     for _ in 0..300 {
@@ -113,7 +112,8 @@ fn rule_118_the_distance_is_bounded() {
 fn rule_118_the_distance_follows_the_disk() {
     assert_eq!(distance_kib_after(&[(512, 50)]), 1280);
     assert_eq!(distance_kib_after(&[(512, 0)]), 2048, "at most four writes");
-    assert_eq!(distance_kib_after(&[(512, 50), (1, 50)]), 1280, "only a sync");
+    assert_eq!(distance_kib_after(&[(512, 50), (1, 50)]), 640, "only a sync");
+    assert_eq!(distance_kib_after(&[(512, 0), (1, 0), (1, 0), (1, 0), (1, 0)]), 128);
     assert_eq!(distance_kib_after(&[(512, 50), (512, 250)]), 256);
     assert_eq!(distance_kib_after(&[(512, 50), (64, 250)]), 128);
 }
