@@ -12,7 +12,7 @@ const PROPERTY: Property = Property {
 };
 
 /// The low bits of a sequence number, which count the requests.
-pub(crate) const COUNTER_BITS: u32 = 47;
+pub(crate) const COUNTER_BITS: u32 = 46;
 
 /// What matters of a message here.
 #[derive(Clone, Copy, Debug)]
