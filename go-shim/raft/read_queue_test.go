@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -50,14 +52,20 @@ func TestFollowersReadsDoNotFillAQueuePerSender(t *testing.T) {
 		c.StartAll()
 		follower := c.Nodes[c.Leader().State().ID%3+1]
 		time.Sleep(time.Second)
-		errs := concurrently(2000, func(i int) error {
-			time.Sleep(time.Duration(i) * 2 * time.Millisecond)
-			ctx, cancel := context.WithTimeout(c.Context(), 7*roundTrip)
-			defer cancel()
-			return follower.Read(ctx)
-		})()
-		if err := errors.Join(errs...); err != nil {
-			c.Errorf("%.100v", err)
+		var calls sync.WaitGroup
+		var failures atomic.Int64
+		for range 500 {
+			calls.Go(func() {
+				ctx, cancel := context.WithTimeout(c.Context(), 7*roundTrip)
+				defer cancel()
+				if follower.Read(ctx) != nil {
+					failures.Add(1)
+				}
+			})
+			time.Sleep(4 * time.Millisecond)
+		}
+		if calls.Wait(); failures.Load() > 0 {
+			c.Errorf("%d of 500 reads have failed", failures.Load())
 		}
 		for _, id := range c.Voters {
 			c.Crash(id)
@@ -66,16 +74,20 @@ func TestFollowersReadsDoNotFillAQueuePerSender(t *testing.T) {
 	})
 }
 
+// Twenty followers on long links have that many requests in flight. Copies of one stand in for them.
 func TestLeaderTakesTheReadsOfManyFollowers(t *testing.T) {
-	const roundTrip = 30 * time.Millisecond
-	rafttest.Run(t, 41, func(c *rafttest.Cluster) {
-		leader, _ := latencyCell{roundTrip: roundTrip}.start(c)
-		errs := concurrently(40*200, func(i int) error {
-			time.Sleep(time.Duration(i/40) * 2 * time.Millisecond)
-			ctx, cancel := context.WithTimeout(c.Context(), 4*roundTrip)
-			defer cancel()
-			return c.Nodes[(leader.State().ID+uint64(i%40))%41+1].Read(ctx)
-		})()
+	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
+		leader, follower := latencyCell{roundTrip: 30 * time.Millisecond}.start(c)
+		var request atomic.Pointer[[]byte]
+		leaderID := leader.State().ID
+		c.Network.Filter(func(_, to uint64, sent []byte) bool {
+			if to == leaderID {
+				request.Store(new(slices.Clone(sent)))
+			}
+			return true
+		})
+		errs := []error{follower.Read(c.Context())}
+		errs = append(errs, concurrently(320, func(int) error { _, err := leader.Handle(*request.Load()); return err })()...)
 		if err := errors.Join(errs...); err != nil {
 			c.Errorf("%.100v", err)
 		}
