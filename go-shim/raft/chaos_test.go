@@ -52,11 +52,13 @@ func TestStorageFailureCostsOneServer(t *testing.T) {
 		c.propose("a")
 		victim := c.id(c.Leader())
 		fire := errors.New("disk on fire")
+		c.Network.Isolate(victim, true) // or the followers may commit the command first
 		c.Stores[victim].Fail(fire)
 		if _, err := c.Nodes[victim].Propose(context.Background(), []byte("x")); !errors.Is(err, raft.ErrStorage) || !errors.Is(err, fire) {
 			t.Errorf("Propose: %v", err)
 		}
 		<-c.Nodes[victim].Done()
+		c.Network.Isolate(victim, false)
 		if !errors.Is(c.Nodes[victim].Err(), fire) {
 			t.Errorf("Err: %v", c.Nodes[victim].Err())
 		}

@@ -203,6 +203,7 @@ func TestErrorsOfTheNode(t *testing.T) {
 		fire := errors.New("fire")
 		leader := c.Leader()
 		id := leader.State().ID
+		c.Network.Isolate(id, true) // or the followers may commit the command first
 		c.Stores[id].Fail(fire)
 		if _, err := c.replicas[id].Submit(context.Background(), []byte{0}); !errors.Is(err, fire) || !errors.Is(leader.Close(), fire) {
 			c.Errorf("Submit with a storage that fails: %v", err)
