@@ -70,10 +70,8 @@ func buildLastRelease(t *testing.T) string {
 // switchTo replaces the program of one server at a time, with a fault after each step. Snapshots go
 // from a leader with either program to a follower with the other.
 func (f *fire) switchTo(program string) {
+	f.settle() // a server with a new disk serves reads before it votes
 	servers := f.shuffled()
-	for _, p := range servers {
-		f.catchUp(p)
-	}
 	first, last := servers[0], servers[len(servers)-1]
 	f.restartBehind(first, program, last)
 	f.restartBehind(last, last.program, first)
