@@ -2,6 +2,7 @@
 //! not need, and the replies that overtake an acknowledgement must not cause a copy of its entries.
 
 use pontoon_core::Delivery;
+use rand::RngExt;
 
 use super::Scenario;
 use super::links::declare;
@@ -39,6 +40,10 @@ impl Scenario {
             let slow = pick(&mut dice(self.plan.seed, Purpose::Early, 2, 0), &[leader, follower]);
             self.write_beside_slow_disk(cluster, leader, slow);
             self.restore_disks(cluster);
+            if self.is_volatile(slow) && dice(self.plan.seed, Purpose::Early, 4, 0).random_ratio(1, 4) {
+                self.long_command_beside_slow_disk(cluster, slow);
+                self.restore_disks(cluster);
+            }
         }
     }
 
@@ -74,6 +79,28 @@ impl Scenario {
         let until_crash_us = between(&mut dice(self.plan.seed, Purpose::Early, 3, 0), (0, 2 * slow_us));
         cluster.run(self, cluster.now_us + until_crash_us, u64::MAX);
         self.crash_for(cluster, slow, 0);
+    }
+
+    /// A disk writes a long command quickly, then only short ones, and then becomes slow. By then its state machine may
+    /// be only the minimum distance ahead, so the next long command waits for the write (rule 118).
+    fn long_command_beside_slow_disk(&mut self, cluster: &mut Cluster, slow: usize) {
+        /// More than the minimum distance, and less than what a quick write of it allows.
+        const LONG_BYTES: usize = 200 << 10;
+        /// Enough to halve the maximum distance down to the minimum.
+        const SHORT_WRITES: usize = 7;
+        for bytes in [LONG_BYTES].into_iter().chain([0; SHORT_WRITES]) {
+            self.propose_padded(cluster, bytes);
+            cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+        }
+        self.troubles.extra_write_us[slow] = self.slow_write_us();
+        let Some(probe) = self.propose_padded(cluster, LONG_BYTES) else {
+            return;
+        };
+        cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+        let is_applied = self.services[slow].applied >= probe.index && self.still_led(cluster, probe);
+        cluster.check(PROPERTY.require(!is_applied, || {
+            format!("{} has applied {LONG_BYTES} bytes that it is still writing", name(slow))
+        }));
     }
 
     /// Longer than any check below waits.

@@ -49,6 +49,8 @@ var reasons = map[string]map[string]string{"lab": {
 	"applies-uncommitted":         noEarly,
 	"applies-unstored-change":     noEarly,
 	"volatile-waits-for-disk":     noEarly,
+	"applies-far-ahead":           noEarly,
+	"distance-never-shrinks":      noEarly,
 	"snapshot-beyond-log":         noEarly,
 	"commits-other-entry":         noEarly,
 	"commit-waits-for-follower":   noEarly,
