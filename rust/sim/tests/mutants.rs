@@ -13,28 +13,29 @@ use pontoon_sim::{report, run_seeds};
 
 /// Where the hunt begins for the mutants that few seeds detect. This only saves time, because the
 /// other seeds are tried next. `pontoon-sim --mutants` prints the current ones.
-const FIRST_SEEDS: [(&str, u64); 21] = [
+const FIRST_SEEDS: [(&str, u64); 22] = [
+    ("discard-matching-log", 1319),
+    ("snapshots-first-entry", 1067),
     ("awaits-decision", 891),
+    ("lease-outlives-members", 850),
     ("lease-ignores-ticks", 755),
-    ("snapshots-first-entry", 487),
-    ("resumes-cancelled-transfer", 386),
-    ("discard-matching-log", 385),
+    ("no-slow-start", 337),
     ("tells-too-late", 317),
-    ("lease-outlives-members", 298),
+    ("outranks-revocation", 307),
     ("keeps-replaced-read", 220),
-    ("rejected-with-leader", 207),
-    ("no-slow-start", 173),
-    ("leaves-at-once", 172),
+    ("rejected-with-leader", 155),
     ("resends-short-entries", 150),
+    ("resumes-cancelled-transfer", 143),
     ("compact-under-transfer", 137),
-    ("lease-from-answer", 112),
+    ("delays-awaited-commit", 109),
     ("silent-after-failure", 104),
-    ("finalizes-during-change", 99),
-    ("stands-unapplied", 94),
+    ("forgets-recovered-server", 103),
     ("unlimited-copies", 92),
     ("ignores-reordering", 92),
+    ("applies-far-ahead", 89),
+    ("distance-never-shrinks", 89),
+    ("recovery-keeps-skipped", 79),
     ("data-replaces-heartbeats", 73),
-    ("change-never-ends", 72),
 ];
 
 #[test]
@@ -76,7 +77,7 @@ fn bugs_are_noticed_and_boiled_down() {
         ),
         (
             "no-slow-start",
-            include_str!("regressions/rate-falls-while-heartbeats-queue.json"),
+            include_str!("regressions/long-request-behind-rate-limiter.json"),
         ),
         (
             "old-reply-resends",
