@@ -6,6 +6,8 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -60,20 +62,23 @@ func TestShutdownSavesTheAcknowledgedCommands(t *testing.T) {
 }
 
 func TestSnapshotOnASlowDiskDelaysNoCall(t *testing.T) {
-	runBulk(t, bulkOptions{}, func(c *bulk) {
-		leader := c.applyAhead(5)
-		snapshot := concurrently(1, func(int) error { _, err := c.Nodes[leader].TakeSnapshot(c.Context()); return err })
-		for range 50 {
-			began := time.Now()
-			c.write(leader, 1, 1)
-			c.must(c.Nodes[leader].Read(c.Context()))
-			if took := time.Since(began); took > 10*time.Millisecond {
-				c.Fatalf("a write and a read take %v", took)
+	for _, saveLocks := range []bool{false, true} {
+		runBulk(t, bulkOptions{}, func(c *bulk) {
+			leader := c.applyAhead(5)
+			c.fsms[leader].saveLocks.Store(saveLocks)
+			snapshot := concurrently(1, func(int) error { _, err := c.Nodes[leader].TakeSnapshot(c.Context()); return err })
+			for range 50 {
+				began := time.Now()
+				c.write(leader, 1, 1)
+				c.must(c.Nodes[leader].Read(c.Context()))
+				if took := time.Since(began); took > 10*time.Millisecond {
+					c.Fatalf("a write and a read take %v", took)
+				}
+				time.Sleep(longSave / 10)
 			}
-			time.Sleep(longSave / 10)
-		}
-		c.must(errors.Join(snapshot()...))
-	})
+			c.must(errors.Join(snapshot()...))
+		})
+	}
 }
 
 func TestDurableFSMWaitsForTheSave(t *testing.T) {
@@ -87,19 +92,41 @@ func TestDurableFSMWaitsForTheSave(t *testing.T) {
 	})
 }
 
-func TestSnapshotFileWaitsForTheSave(t *testing.T) {
+func TestSnapshotFileTakesEffectAfterTheSave(t *testing.T) {
 	runBulk(t, bulkOptions{}, func(c *bulk) {
 		leader := c.applyAhead(5)
 		var backup bytes.Buffer
 		var info raft.BackupInfo
 		wait := concurrently(1, func(int) (err error) { info, err = c.Nodes[leader].Backup(c.Context(), &backup); return err })
 		time.Sleep(longSave / 4)
-		if files := c.files(leader); c.fsms[leader].saves.Load() != 1 || len(files) > 0 {
-			c.Errorf("before the log's save, the snapshot directory has %v", files)
+		if files, index := c.files(leader), c.Nodes[leader].State().SnapshotIndex; len(files) != 1 || index != 0 {
+			c.Errorf("before the log's save, the snapshot has index %d, and its directory has %v", index, files)
 		}
 		c.must(errors.Join(wait()...))
-		if applied := c.Nodes[leader].State().AppliedIndex; info.Index != applied {
-			c.Errorf("the backup has index %d of %d", info.Index, applied)
+		if applied, saves := c.Nodes[leader].State().AppliedIndex, c.fsms[leader].saves.Load(); info.Index != applied || saves != 1 {
+			c.Errorf("the backup has index %d of %d, after %d snapshots", info.Index, applied, saves)
+		}
+	})
+}
+
+func TestRestartIgnoresASnapshotFileAheadOfTheLog(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader := c.applyAhead(5)
+		go c.Nodes[leader].TakeSnapshot(c.Context())
+		time.Sleep(longSave / 4)
+		c.Crash(leader)
+		if files := c.files(leader); len(files) != 1 {
+			c.Fatalf("after the crash, the snapshot directory has %v", files)
+		}
+		c.Stores[leader].SetDelay(0)
+		c.Start(leader)
+		c.must(c.Nodes[leader].Read(c.Context()))
+		if fsm := c.fsms[leader]; fsm.count.Load() != 6 || fsm.restores.Load() != 0 {
+			c.Errorf("the former leader has %d commands, after %d restores", fsm.count.Load(), fsm.restores.Load())
+		}
+		time.Sleep(time.Minute)
+		if files := c.files(leader); len(files) != 0 {
+			c.Errorf("the snapshot directory still has %v", files)
 		}
 	})
 }
@@ -125,6 +152,52 @@ func TestRescueDoesNotWaitForASnapshotThatWaitsForAHungSave(t *testing.T) {
 			}
 		})
 	}
+}
+
+// hangingChecks is a storage whose CheckFiles hangs with its saves, as that of a storage.Disk does.
+type hangingChecks struct {
+	*rafttest.Storage
+	hang    *atomic.Bool
+	release <-chan struct{}
+}
+
+func (s hangingChecks) CheckFiles() error {
+	if s.hang.Load() {
+		<-s.release
+	}
+	return nil
+}
+
+func TestRescuesLeaveASnapshotThatWaitsForAHungSave(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		var hang atomic.Bool
+		release := make(chan struct{})
+		defer close(release)
+		c.isOnDisk = true
+		for _, id := range c.Voters {
+			c.logs[id] = hangingChecks{c.Stores[id], &hang, release}
+			c.Crash(id)
+			c.Start(id)
+		}
+		leader, _, _ := c.roles()
+		c.write(leader, 1, 1)
+		hang.Store(true)
+		c.Stores[leader].SetDelay(time.Hour)
+		c.write(leader, 3, 1)
+		go c.Nodes[leader].TakeSnapshot(c.Context())
+		synctest.Wait()
+		before := c.files(leader)
+		for range 2 {
+			c.write(leader, 1, 1)
+			_, err := c.Nodes[leader].Rescue(c.Context(), io.Discard)
+			c.must(err)
+			synctest.Wait()
+		}
+		// Another snapshot would begin with a sweep, which waits for a hung storage.Disk and so blocks later rescues.
+		if files := c.files(leader); len(before) != 1 || !slices.Equal(files, before) {
+			c.Errorf("the snapshot directory has %v before the rescues, and %v after them", before, files)
+		}
+	})
 }
 
 func TestLeaderWhoseSaveHangsIsReplacedAlthoughItApplies(t *testing.T) {

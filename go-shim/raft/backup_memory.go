@@ -39,7 +39,6 @@ func (n *Node) openRescue(ctx context.Context) (backupSource, error) {
 		}
 		u = r.rescue
 		u.users++
-		r.notify() // a snapshot may wait for the log
 		return nil
 	})
 	if err != nil {
