@@ -39,6 +39,7 @@ func (o *options) clusterConfig() raftcluster.Config {
 			network.DownAfter = o.downAfter
 			o.tune(config)
 			config.ForwardProposals = false // only the leader may put a time into an entry
+			config.VolatileFSM = true
 		},
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -16,7 +17,7 @@ import (
 	"pontoon.dev/go-shim/raft/rafttest"
 )
 
-// A server whose FSM is rebuilt at each start applies commands that it has yet to save.
+// With Config.VolatileFSM, a server applies commands that it has yet to save.
 
 // longSave is shorter than the time after which a server falls silent.
 const longSave = 800 * time.Millisecond
@@ -310,4 +311,69 @@ func TestBusyLeaderWhoseLogVanishesHandsOver(t *testing.T) {
 			c.Errorf("writes pause for %v\n%s", time.Since(began), c.Logs())
 		}
 	})
+}
+
+// savedOnly is an FSM that reports each entry which its server's storage lacks.
+type savedOnly struct {
+	journal
+	c     *rafttest.Cluster
+	id    uint64
+	store *rafttest.Storage
+}
+
+func (s *savedOnly) Apply(entry raft.Entry) any {
+	stored, err := s.store.Load()
+	if last := stored.Snapshot.Index + uint64(len(stored.Entries)); err != nil || entry.Index > last {
+		s.c.Errorf("server %d applies index %d, and its log ends at %d (%v)", s.id, entry.Index, last, err)
+	}
+	return s.journal.Apply(entry)
+}
+
+func TestFSMGetsOnlySavedEntriesByDefault(t *testing.T) {
+	for _, isLeaderSlow := range []bool{true, false} {
+		rafttest.Run(t, 3, func(c *rafttest.Cluster) {
+			c.New = func(config raft.Config) (*raft.Node, error) {
+				config.ForwardProposals = true
+				store := c.Stores[config.ID]
+				return raft.New(config, &savedOnly{c: c, id: config.ID, store: store}, store, c.Network.Endpoint(config.ID))
+			}
+			c.StartAll()
+			for range 3 {
+				slow := c.Leader().State().ID
+				if !isLeaderSlow {
+					slow = slow%3 + 1
+				}
+				time.Sleep(3 * time.Second)
+				c.Stores[slow].SetDelay(slowSync)
+				for _, id := range c.Voters {
+					node := c.Nodes[id]
+					wait := concurrently(10, func(int) error { _, err := node.Propose(c.Context(), []byte("x")); return err })
+					if err := errors.Join(wait()...); err != nil {
+						c.Fatal(err)
+					}
+				}
+				c.Stores[slow].SetDelay(0)
+				c.Start(slow)
+			}
+		})
+	}
+}
+
+func TestVolatileFSMIsRejectedForAStateThatOutlivesARestart(t *testing.T) {
+	for name, test := range map[string]struct {
+		fsm          raft.FSM
+		skipsRestore bool
+	}{
+		"DurableFSM":               {fsm: &ledger{}},
+		"NoSnapshotRestoreOnStart": {fsm: &bulkState{}, skipsRestore: true},
+	} {
+		config := raft.Config{ID: 1, Voters: []uint64{1}, SnapshotDir: t.TempDir(), VolatileFSM: true, NoSnapshotRestoreOnStart: test.skipsRestore}
+		node, err := raft.New(config, test.fsm, &rafttest.Storage{}, rafttest.NewNetwork(1).Endpoint(1))
+		if err == nil {
+			node.Close()
+		}
+		if !errors.Is(err, raft.ErrConfig) || !strings.Contains(err.Error(), name) {
+			t.Errorf("%s: got %v, want an ErrConfig that names it", name, err)
+		}
+	}
 }

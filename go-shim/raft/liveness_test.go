@@ -17,11 +17,18 @@ import (
 	"pontoon.dev/go-shim/raft/rafttest"
 )
 
-// withHungLeader calls f with a leader whose next Save hangs until f returns.
-func withHungLeader(t *testing.T, f func(c *rafttest.Cluster, leader *raft.Node)) {
+// withHungLeader calls f with a leader whose next Save hangs until f returns, with and without Config.VolatileFSM.
+func withHungLeader(t *testing.T, f func(c *rafttest.Cluster, leader *raft.Node, isVolatile bool)) {
+	for _, isVolatile := range []bool{false, true} {
+		withHungLeaderOfKind(t, isVolatile, func(c *rafttest.Cluster, leader *raft.Node) { f(c, leader, isVolatile) })
+	}
+}
+
+func withHungLeaderOfKind(t *testing.T, isVolatile bool, f func(c *rafttest.Cluster, leader *raft.Node)) {
 	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
 		disks := map[uint64]*disk{}
 		c.New = func(config raft.Config) (*raft.Node, error) {
+			config.VolatileFSM = isVolatile
 			disks[config.ID] = &disk{c.Stores[config.ID], make(chan struct{}, 1)}
 			disks[config.ID].token <- struct{}{}
 			return raft.New(config, &journal{}, disks[config.ID], c.Network.Endpoint(config.ID))
@@ -45,13 +52,15 @@ func proposeWithin(node *raft.Node, timeout time.Duration) error {
 }
 
 func TestProposeRedirectsWhileTheDiskHangs(t *testing.T) {
-	withHungLeader(t, func(c *rafttest.Cluster, old *raft.Node) {
-		if err := proposeWithin(old, time.Minute); err != nil {
-			c.Errorf("the proposal whose write hangs, and which the followers store: %v", err)
+	withHungLeader(t, func(c *rafttest.Cluster, old *raft.Node, isVolatile bool) {
+		if isVolatile {
+			if err := proposeWithin(old, time.Minute); err != nil {
+				c.Errorf("the proposal whose write hangs, and which the followers store: %v", err)
+			}
+			time.Sleep(time.Second)
 		}
-		time.Sleep(time.Second)
 		if err := proposeWithin(old, time.Minute); !errors.Is(err, raft.ErrLeadershipLost) {
-			c.Errorf("a proposal after the leader has fallen silent: %v", err)
+			c.Errorf("a proposal that the leader cannot apply before it falls silent: %v", err)
 		}
 		next := c.Leader(old.State().ID)
 		for _, wait := range []time.Duration{time.Second, time.Minute} { // the latter with a full request queue
@@ -65,7 +74,7 @@ func TestProposeRedirectsWhileTheDiskHangs(t *testing.T) {
 }
 
 func TestIsolatedLeaderStepsDownWhileTheDiskHangs(t *testing.T) {
-	withHungLeader(t, func(c *rafttest.Cluster, old *raft.Node) {
+	withHungLeader(t, func(c *rafttest.Cluster, old *raft.Node, _ bool) {
 		c.Network.Isolate(old.State().ID, true)
 		if err := proposeWithin(old, 10*time.Second); !errors.Is(err, raft.ErrLeadershipLost) || old.State().Role == raft.Leader {
 			c.Errorf("Propose returns %v, and the role is %v", err, old.State().Role)
@@ -74,7 +83,7 @@ func TestIsolatedLeaderStepsDownWhileTheDiskHangs(t *testing.T) {
 }
 
 func TestLeaderReplicatesAndAcceptsCommandsDuringASave(t *testing.T) {
-	withHungLeader(t, func(c *rafttest.Cluster, leader *raft.Node) {
+	withHungLeaderOfKind(t, true, func(c *rafttest.Cluster, leader *raft.Node) {
 		for range 3 {
 			index, _, _ := leader.Start([]byte("command"))
 			time.Sleep(20 * time.Millisecond)
@@ -87,7 +96,7 @@ func TestLeaderReplicatesAndAcceptsCommandsDuringASave(t *testing.T) {
 }
 
 func TestLeaderWithAHungDiskIsReplacedWhileCommandsArrive(t *testing.T) {
-	withHungLeader(t, func(c *rafttest.Cluster, old *raft.Node) {
+	withHungLeader(t, func(c *rafttest.Cluster, old *raft.Node, _ bool) {
 		term := old.State().Term
 		for range 1000 {
 			old.Start([]byte("command"))

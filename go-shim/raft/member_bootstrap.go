@@ -46,7 +46,6 @@ func (n *Node) bootstrap(ctx context.Context, config Config, address string) err
 }
 
 func (r *replica) replaceCore(config core.Config, storage *describedStorage, stored *Stored) error {
-	config.IsVolatile = r.applier.isVolatile
 	machine, err := storage.makeCore(config, stored.core()) // its election timeout counts from the start of the node
 	if err != nil {
 		return makeError(err)

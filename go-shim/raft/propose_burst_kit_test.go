@@ -70,7 +70,7 @@ func numbered(number, size int) []byte {
 	return command
 }
 
-// burst is a cluster whose disks have a rate. Its servers forward commands.
+// burst is a cluster whose disks have a rate. Its servers forward commands, and their FSMs are volatile.
 type burst struct {
 	*rafttest.Cluster
 	leader *raft.Node
@@ -88,7 +88,8 @@ func runBurst(t *testing.T, servers int, diskRate int64, configure func(*raft.Co
 			c.disks[id], c.fsms[id] = &ratedDisk{Storage: c.Stores[id]}, &numbers{applied: map[uint64]int{}}
 			c.disks[id].bytesPerSecond.Store(diskRate)
 			c.disks[id].syncTime.Store(int64(5 * time.Millisecond))
-			if config.ForwardProposals = true; configure != nil {
+			config.ForwardProposals, config.VolatileFSM = true, true
+			if configure != nil {
 				configure(&config)
 			}
 			if config.Voters == nil && !isRestart {

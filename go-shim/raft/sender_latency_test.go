@@ -22,7 +22,7 @@ type latencyCell struct {
 	voters     int
 	hasLearner bool // it is the server that reads and forwards
 	hasLease   bool
-	keepsState bool // as a DurableFSM does
+	keepsState bool // Config.VolatileFSM is not set
 	roundTrip  time.Duration
 	slowDisks  string // l: the leader's, r: that of the server that reads and forwards, o: all others
 }
@@ -37,7 +37,7 @@ func (cell latencyCell) start(c *rafttest.Cluster) (leader, reader *raft.Node) {
 	members[len(members)-1].Learner = cell.hasLearner
 	c.New = func(config raft.Config) (*raft.Node, error) {
 		config.Voters, config.ForwardProposals = nil, true
-		config.ReadLease, config.NoSnapshotRestoreOnStart = cell.hasLease, cell.keepsState
+		config.ReadLease, config.VolatileFSM = cell.hasLease, !cell.keepsState
 		if err := raft.Bootstrap(c.Stores[config.ID], members...); err != nil {
 			return nil, err
 		}

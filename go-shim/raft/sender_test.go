@@ -83,7 +83,10 @@ func (h *counterHistory) call(c *bulk, node *raft.Node, state *bulkState, isRead
 
 func TestCallsOnAllServersAreLinearizableOnSlowDisks(t *testing.T) {
 	for _, hasLease := range []bool{false, true} {
-		configure := func(config *raft.Config) { config.ForwardProposals, config.ReadLease = true, hasLease }
+		configure := func(config *raft.Config) {
+			config.ForwardProposals, config.ReadLease = true, hasLease
+			config.VolatileFSM = config.ID != 1
+		}
 		runBulk(t, bulkOptions{configure: configure}, func(c *bulk) {
 			c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond, Jitter: 3 * time.Millisecond})
 			random, history := rand.New(rand.NewPCG(1, 2)), &counterHistory{written: map[uint64]bool{}}

@@ -86,7 +86,7 @@ func TestShutdownOfAFollowerOrSoleVoterIsImmediate(t *testing.T) {
 }
 
 func TestShutdownEndsWithItsContextWhileTheDiskHangs(t *testing.T) {
-	withHungLeader(t, func(c *rafttest.Cluster, leader *raft.Node) {
+	withHungLeader(t, func(c *rafttest.Cluster, leader *raft.Node, _ bool) {
 		leader.Start(nil)
 		ctx, cancel := context.WithTimeout(c.Context(), time.Second/2)
 		defer cancel()

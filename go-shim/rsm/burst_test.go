@@ -51,6 +51,7 @@ func runStormy(t *testing.T, f func(c *stormy)) {
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			id, machine := config.ID, &tally{counts: map[uint64]int{}}
 			config.ForwardProposals, config.MaxAppendBytes = true, 64<<10
+			config.VolatileFSM = id != 1
 			c.Stores[id].SetDelay(10 * time.Millisecond)
 			r, node, err := rsm.Start(rsm.Config{Raft: config, Machine: machine, Storage: c.Stores[id], Transport: c.Network.Endpoint(id)})
 			c.mu.Lock()

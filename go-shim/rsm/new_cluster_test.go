@@ -50,7 +50,7 @@ func TestClientOfAnEarlierClusterGetsNoSessionBeforeTheIDIsFinal(t *testing.T) {
 		c := &cluster{servers, map[uint64]*rsm.RSM{}}
 		c.New = func(config raft.Config) (node *raft.Node, err error) {
 			id := config.ID
-			config = raft.Config{ID: id, Voters: config.Voters, Seed: config.Seed, Logger: config.Logger}
+			config = raft.Config{ID: id, Voters: config.Voters, Seed: config.Seed, Logger: config.Logger, VolatileFSM: true}
 			c.replicas[id], node, err = rsm.Start(rsm.Config{Raft: config, Machine: &counter{}, Storage: c.Stores[id], Transport: c.Network.Endpoint(id)})
 			return node, err
 		}

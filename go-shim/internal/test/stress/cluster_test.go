@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"path/filepath"
 	"sync"
@@ -52,6 +53,7 @@ type plan struct {
 	config       raft.Config
 	voters       uint64 // one more server waits to be added
 	avoider      uint64 // the server with AvoidLeadership, if there is one with this ID
+	volatile     uint64 // bit i is Config.VolatileFSM of server i
 	usesRSM      bool
 	snapshotTime time.Duration
 	diskRate     int64
@@ -64,6 +66,7 @@ func newPlan(seed uint64, r *rand.Rand) plan {
 	p := plan{
 		voters:       []uint64{1, 2, 3, 3, 3, 5}[r.IntN(6)],
 		avoider:      r.Uint64N(8),
+		volatile:     []uint64{0, math.MaxUint64, 0xaaaa}[seed%3],
 		usesRSM:      r.IntN(4) == 0,
 		snapshotTime: within(r, 2*time.Second) * time.Duration(r.IntN(2)),
 		diskRate:     500_000 + r.Int64N(1_500_000),
@@ -144,6 +147,7 @@ func (c *cluster) start(id uint64) {
 	m, config := c.machines[id], c.config
 	config.ID, config.Join, config.AvoidLeadership = id, id > c.voters, id == c.avoider
 	config.SnapshotDir = filepath.Join(c.dir, fmt.Sprint(id))
+	config.VolatileFSM = c.volatile>>id&1 == 1
 	state := &ledger{history: c.history, applyTime: &m.applyTime, snapshotTime: c.snapshotTime}
 	link := c.network.AddressedEndpoint(id)
 	var started server

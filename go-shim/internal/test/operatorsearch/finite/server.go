@@ -67,6 +67,7 @@ func (h *host) start() {
 		SnapshotDir: s.disk.dir, SnapshotBytes: snapshotBytes, MaxBacklogBytes: backlogBytes, MaxAppendBytes: appendBytes,
 		ElectionTimeoutMin: w.timeout / 2, ElectionTimeoutMax: w.timeout, HeartbeatInterval: w.timeout / 8,
 	}
+	config.VolatileFSM = !w.isDurable && config.Seed&2 != 0
 	if w.isOnDisk {
 		config.SnapshotBytes, config.LogTailBytes = 0, w.tailBytes // the default is snapshotBytes at this scale
 	}

@@ -195,6 +195,7 @@ func (w *peersWorld) open(h, machine *host, dir *directory, network *simnet.Netw
 	config := peers.Config{Dir: dir.path, Address: h.spell(dir.spelling), InsecurePlainText: true, Configure: func(c *raft.Config, o *transport.Options) {
 		c.ElectionTimeoutMin, c.ElectionTimeoutMax, c.HeartbeatInterval = time.Second, w.timeout, w.timeout/3
 		c.Seed = (w.seed<<32 + uint64(time.Now().UnixMilli())) | 1
+		c.VolatileFSM = w.snapshots != asDurable && c.Seed&2 != 0
 		c.Logger, c.SnapshotBytes, o.Listener = search.Logger(s.noteWarning), 1200, listener
 	}}
 	config.Learner = w.roles.isReplica(h, dir)

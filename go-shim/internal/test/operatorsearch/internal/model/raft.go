@@ -145,9 +145,10 @@ func (w *raftWorld) config(id uint64, dir *directory) raft.Config {
 	if w.snapshots == asDurable {
 		snapshotBytes = 150 // a few entries
 	}
+	seed := w.random.Uint64() | 1
 	return raft.Config{
-		ForwardProposals: true, AcceptJoins: true, SnapshotBytes: snapshotBytes,
-		ID: id, Join: true, Seed: w.random.Uint64() | 1, SnapshotDir: dir.snapshotDir(), Logger: slog.New(slog.DiscardHandler),
+		ForwardProposals: true, AcceptJoins: true, SnapshotBytes: snapshotBytes, VolatileFSM: w.snapshots != asDurable && seed&2 != 0,
+		ID: id, Join: true, Seed: seed, SnapshotDir: dir.snapshotDir(), Logger: slog.New(slog.DiscardHandler),
 		ElectionTimeoutMin: electionTimeout / 2, ElectionTimeoutMax: electionTimeout, HeartbeatInterval: heartbeat,
 	}
 }
