@@ -41,7 +41,7 @@ var metrics = []metric{
 	{"leader", "1 if this server is the leader.", gauge, func(s *raft.Stats) float64 { return truth(s.Role == raft.Leader) }},
 	{"voters", "The number of voters in the cluster.", gauge, func(s *raft.Stats) float64 { return float64(s.Voters) }},
 	{"commit_index", "The highest index known to be committed.", gauge, func(s *raft.Stats) float64 { return float64(s.CommitIndex) }},
-	{"applied_index", "The highest index given to the state machine.", gauge, func(s *raft.Stats) float64 { return float64(s.AppliedIndex) }},
+	{"applied_index", "The highest index that the state machine has applied.", gauge, func(s *raft.Stats) float64 { return float64(s.AppliedIndex) }},
 	{"last_index", "The index of the log's last entry.", gauge, func(s *raft.Stats) float64 { return float64(s.LastIndex) }},
 	{"snapshot_index", "The last index that the snapshot replaces.", gauge, func(s *raft.Stats) float64 { return float64(s.SnapshotIndex) }},
 	{"log_bytes", "The size of the log after the snapshot.", gauge, func(s *raft.Stats) float64 { return float64(s.StateBytes) }},
@@ -158,7 +158,7 @@ func (c *collector) Describe(to chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c *collector) Collect(to chan<- prometheus.Metric) {
-	stats := c.node.Stats()
+	stats := raft.Internals(c.node).Stats()
 	for i, m := range metrics {
 		to <- prometheus.MustNewConstMetric(c.descriptions[i], m.kind, m.of(&stats))
 	}

@@ -30,11 +30,12 @@ func (u *rescue) canServe(index uint64) bool {
 // openRescue returns a rescue that includes everything that the node has applied.
 func (n *Node) openRescue(ctx context.Context) (backupSource, error) {
 	var u *rescue
+	delivered := n.deliveredIndex()
 	err := n.locked(func(r *replica) error {
 		if r.applier.applied == 0 {
 			return fmt.Errorf("%w: this server has applied nothing, so it has no state to back up", ErrStorage)
 		}
-		if !r.rescue.canServe(r.publicState().AppliedIndex) {
+		if !r.rescue.canServe(delivered) {
 			r.rescue = &rescue{}
 		}
 		u = r.rescue

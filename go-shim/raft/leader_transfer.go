@@ -20,9 +20,9 @@ import (
 // to one that can. In a burst, all commands that are waiting enter the log before the transfer begins, so
 // the voter may need several calls to catch up.
 func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
-	committed := n.State().CommitIndex
+	committed := n.state().CommitIndex
 	isBehind := func(p Peer) bool { return p.ID == to && p.IsActive && p.MatchIndex < committed }
-	for wasFull := false; slices.ContainsFunc(n.Stats().Peers, isBehind) && (wasFull || n.isFull(ctx, to)); wasFull = true {
+	for wasFull := false; slices.ContainsFunc(n.stats().Peers, isBehind) && (wasFull || n.isFull(ctx, to)); wasFull = true {
 		if err := pause(ctx, n.replica.heartbeat); err != nil {
 			return fmt.Errorf("%w: %w at server %d, which must catch up first", err, errLogFull, to)
 		}

@@ -71,7 +71,7 @@ func (n *Node) checkAddress(ctx context.Context, m Member) error {
 			return err
 		}
 		limit, rest := settings.electionTimeout, settings.heartbeat
-		if risk.isInUse && m.ID != n.State().ID {
+		if risk.isInUse && m.ID != n.state().ID {
 			limit, rest = settings.trialLimit(), settings.electionTimeout/2
 		}
 		result, err := n.tryAddress(ctx, m, limit)
@@ -116,7 +116,7 @@ func (n *Node) rejectAddress(m Member, risk addressRisk, cause error) error {
 	advice := "correct the address, or start the server there first"
 	if risk.isShared {
 		advice = fmt.Sprintf("it is the address of server %d", risk.otherUser)
-	} else if m.ID == n.State().ID {
+	} else if m.ID == n.state().ID {
 		advice = "correct the address, or transfer leadership first if this server cannot connect to itself"
 	}
 	err := fmt.Errorf("%w: %w: server %d at %q: %v: %s", ErrMembers, ErrAddress, m.ID, m.Address, cause, advice)

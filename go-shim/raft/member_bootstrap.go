@@ -92,7 +92,7 @@ func (r *replica) skipToElection() {
 // saveInitialState takes the first snapshot of an only member. Its FSM may have held data before the first entry, which no
 // other server could get from the log. That snapshot keeps no entries, so every server that joins restores it or a later one.
 func (n *Node) saveInitialState(ctx context.Context) error {
-	if n.files == nil || n.State().SnapshotIndex > 0 || !n.isAlone() {
+	if n.files == nil || n.state().SnapshotIndex > 0 || !n.isAlone() {
 		return nil
 	}
 	if _, _, err := n.takeSnapshot(ctx); err != nil {

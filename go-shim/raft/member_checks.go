@@ -122,7 +122,7 @@ func (n *Node) checkReplacement(ctx context.Context, old uint64, m Member, chang
 	if old == m.ID {
 		return fmt.Errorf("%w: server %d cannot take its own place: give the new one another ID", ErrMembers, old)
 	}
-	for last := n.State().LastIndex; ; {
+	for last := n.state().LastIndex; ; {
 		n.mu.Lock()
 		isFinal, err := n.replica.replacementError(old, m, change, last)
 		n.mu.Unlock()

@@ -39,7 +39,7 @@ var joinCauses = map[int]error{0: ErrMembers, 1: ErrAddress, 2: ErrNoMajority, 4
 //   - If self.Address differs from the member's recorded address, Join returns ErrMembers.
 //   - A non-empty self.Data replaces the member's data, so leave it empty if you use SetMemberData.
 func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
-	id := n.State().ID
+	id := n.state().ID
 	var others []Member
 	for _, m := range via {
 		if m.ID != id {
@@ -58,13 +58,13 @@ func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
 		return err
 	}
 	// The first entry shows whether this server was bootstrapped as a cluster of its own.
-	if err := n.WaitApplied(ctx, min(n.State().CommitIndex, 1)); err != nil {
+	if err := n.WaitApplied(ctx, min(n.state().CommitIndex, 1)); err != nil {
 		return err
 	}
 	var cause error
 	isLogged := false
 	for hasAsked := false; ; hasAsked = true {
-		if state := n.State(); state.HasLeader && n.trustsOwnLeader(others, hasAsked) {
+		if state := n.state(); state.HasLeader && n.trustsOwnLeader(others, hasAsked) {
 			if isFinal, err := n.joinThrough(ctx, self, Member{ID: state.Leader}, false); isFinal {
 				return err
 			}
@@ -103,7 +103,7 @@ func (n *Node) trustsOwnLeader(via []Member, hasAskedVia bool) (isKnown bool) {
 // isAlone reports whether this server is the only member of a cluster.
 func (n *Node) isAlone() bool {
 	members, _ := n.Members()
-	return len(members) == 1 && members[0].ID == n.State().ID && !members[0].Learner
+	return len(members) == 1 && members[0].ID == n.state().ID && !members[0].Learner
 }
 
 // joinThrough makes one attempt at a member, or with mayRedirect at the leader that it names.

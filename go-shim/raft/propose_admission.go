@@ -48,7 +48,7 @@ func (r *replica) accept(earlierBytes uint64) error {
 		return r.err
 	case p.isDraining:
 		return r.notLeader()
-	case r.state.Role == core.Leader && p.isFull(earlierBytes, r.backlogBytesMax):
+	case r.state.Role == core.Leader && p.isFull(earlierBytes, r.backlogBytesMax, r.appliedIndex()):
 		r.counters.Overloaded++
 		return fmt.Errorf("%w: %d bytes of commands are not applied yet and Config.MaxBacklogBytes is %d: retry later",
 			ErrOverloaded, p.bytes()+earlierBytes, r.backlogBytesMax)

@@ -67,7 +67,7 @@ func (f *forwarding) noteTurnover() {
 
 // hasLostLeaderOf reports whether this server no longer follows the leader of a term.
 func (n *Node) hasLostLeaderOf(term uint64) bool {
-	state := n.State()
+	state := n.state()
 	return state.Term != term || !state.HasLeader
 }
 
@@ -154,7 +154,7 @@ func (n *Node) runForwarder() {
 // openSession opens a session at the leader, or fails the queued commands.
 func (n *Node) openSession(state *core.State, cluster uint64) {
 	f, began := &n.replica.forwarding, time.Now()
-	welcome, err := n.hello(context.Background(), state.Leader, func() bool { return n.State().Term != state.Term })
+	welcome, err := n.hello(context.Background(), state.Leader, func() bool { return n.state().Term != state.Term })
 	if err == nil && welcome.Cluster != cluster { // also for a moment after the cluster got its ID
 		err = fmt.Errorf("the server at its address belongs to cluster %016x, not %016x", welcome.Cluster, cluster)
 	}

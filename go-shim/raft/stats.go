@@ -125,6 +125,21 @@ func (n *Node) Stats() Stats {
 	expiry, _ := n.checkCertificate()
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	stats := n.collectStats(expiry)
+	n.replica.noteReported(stats.AppliedIndex)
+	return stats
+}
+
+// stats is Stats for a caller that does not pass the applied index on to the program.
+func (n *Node) stats() Stats {
+	expiry, _ := n.checkCertificate()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.collectStats(expiry)
+}
+
+// collectStats runs with mu held.
+func (n *Node) collectStats(expiry time.Time) Stats {
 	r := n.replica
 	stats := Stats{
 		State:             r.publicState(),

@@ -180,7 +180,7 @@ func (c *Cluster) Leader(except ...uint64) (leader *raft.Node) {
 func (c *Cluster) leader(except ...uint64) (leader *raft.Node) {
 	var term uint64
 	for id, node := range c.Nodes {
-		if state := node.State(); state.Role == raft.Leader && state.Term > term && !slices.Contains(except, id) {
+		if state := raft.Internals(node).State(); state.Role == raft.Leader && state.Term > term && !slices.Contains(except, id) {
 			leader, term = node, state.Term
 		}
 	}
