@@ -2,12 +2,17 @@
 
 use std::process;
 
+use forkguard::atfork::Guard;
+
 /// The process that has created this value.
 #[derive(Debug)]
 pub struct Process {
-    /// It reveals a child that shares its parent's memory, and any child where there is no page.
+    /// It reveals any child with another ID, also one that shares its parent's memory.
     id: u32,
-    /// It reveals a child with the same ID, as in another PID namespace, however that child was created.
+    /// It reveals a child of the C library's `fork` that has the same ID, as in another PID namespace.
+    forks: Guard,
+    /// It reveals such a child however that was created, but not everywhere: gVisor rejects the advice for the page,
+    /// and qemu-user accepts and ignores it.
     #[cfg(target_os = "linux")]
     page: Option<memmap2::MmapMut>,
 }
@@ -18,6 +23,7 @@ impl Process {
     pub fn current() -> Process {
         Process {
             id: process::id(),
+            forks: Guard::default(),
             #[cfg(target_os = "linux")]
             page: page_that_children_lose(),
         }
@@ -31,7 +37,7 @@ impl Process {
         if (self.page.as_ref()).is_some_and(|page| unsafe { page.as_ptr().read_volatile() } == 0) {
             return false;
         }
-        self.id == process::id()
+        !self.forks.clone().detected_fork() && self.id == process::id()
     }
 }
 

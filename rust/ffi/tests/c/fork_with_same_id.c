@@ -18,6 +18,17 @@ pid_t getpid(void) noexcept { return 1; }
 #else
 pid_t getpid(void) { return 1; }
 #endif
+
+/* Like qemu-user, it can accept MADV_WIPEONFORK without an effect. */
+enum { WIPE_ON_FORK = 18 };
+static int ignores_advice;
+
+#ifdef __cplusplus
+extern "C"
+#endif
+int madvise(void *start, size_t len, int advice) {
+    return ignores_advice && advice == WIPE_ON_FORK ? 0 : (int)syscall(SYS_madvise, start, len, (long)advice);
+}
 #endif
 
 static void child_cannot_use_the_store(void) {
@@ -34,6 +45,9 @@ static void child_cannot_use_the_store(void) {
 int main(void) {
     with_new_store(child_cannot_use_the_store);
 #ifdef __linux__
+    ignores_advice = 1;
+    with_new_store(child_cannot_use_the_store);
+    ignores_advice = 0;
     create_child = fork_without_handlers;
     with_new_store(child_cannot_use_the_store);
 #endif
