@@ -18,7 +18,8 @@ pub struct Status {
     pub leader: Option<NodeId>,
     /// Highest index known to be committed.
     pub commit_index: Index,
-    /// Highest index that [`Raft::next_apply`] has returned.
+    /// Highest index that [`Raft::next_apply`] has returned. It is ahead of the state machine until the host has
+    /// applied all those entries, so take a snapshot's index from the state machine.
     pub delivered_index: Index,
     /// Highest index durable on this server.
     pub stable_index: Index,
