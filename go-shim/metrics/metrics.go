@@ -162,7 +162,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	for i, m := range metrics {
 		to <- prometheus.MustNewConstMetric(c.descriptions[i], m.kind, m.of(&stats))
 	}
-	to <- histogramOf(c.saveDuration, raft.Durations{Count: stats.Saves, Total: stats.SaveTime, Buckets: stats.SaveBuckets})
+	to <- histogramOf(c.saveDuration, raft.Durations{Count: stats.Saves, TotalSeconds: stats.SaveTime.Seconds(), Buckets: stats.SaveBuckets})
 	to <- histogramOf(c.readDuration, stats.ReadDurations)
 	to <- histogramOf(c.proposeDuration, stats.ProposeDurations)
 	health := c.health()
@@ -192,5 +192,5 @@ func histogramOf(description *prometheus.Desc, durations raft.Durations) prometh
 	for i, count := range durations.Buckets {
 		buckets[histogram.Limit(i).Seconds()] = count
 	}
-	return prometheus.MustNewConstHistogram(description, durations.Count, durations.Total.Seconds(), buckets)
+	return prometheus.MustNewConstHistogram(description, durations.Count, durations.TotalSeconds, buckets)
 }

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -85,9 +86,12 @@ type Stats struct {
 // Durations is a histogram of the calls of one kind.
 type Durations struct {
 	Count uint64
+	// Total is the sum of the durations. It stays at its maximum of 292 years, which 1,000 waiting callers reach in 107 days.
 	Total time.Duration
 	// Buckets is cumulative, and has the same limits as Stats.SaveBuckets.
 	Buckets [17]uint64
+	// TotalSeconds is the same sum without that limit.
+	TotalSeconds float64
 }
 
 // callTimer measures the calls of one kind, without the node's lock.
@@ -102,7 +106,12 @@ func (c *callTimer) begin() time.Duration { return time.Since(c.origin) }
 func (c *callTimer) end(began time.Duration) { c.durations.Add(time.Since(c.origin) - began) }
 
 func (c *callTimer) read() (d Durations) {
-	d.Count, d.Total, d.Buckets = c.durations.Read()
+	var nanoseconds float64
+	d.Count, nanoseconds, d.Buckets = c.durations.Read()
+	d.Total, d.TotalSeconds = math.MaxInt64, nanoseconds/float64(time.Second)
+	if nanoseconds < math.MaxInt64 {
+		d.Total = time.Duration(nanoseconds)
+	}
 	return d
 }
 
