@@ -64,7 +64,8 @@ func Restore(config Config, storage Storage, address string, backup io.Reader) (
 //
 // lastIndex is the highest log index that the data contains or that clients have seen, as in versions or fencing
 // tokens, or 0 if there is none. The new cluster's entries have higher indexes. Import returns ErrConfig if lastIndex
-// is above 2^61 or below the DurableIndex of source, and ErrSnapshotFailed if source cannot be saved.
+// is above 2^61 or below the DurableIndex of source, or if the IsEmpty of source is true. It returns ErrSnapshotFailed
+// if source cannot be saved.
 func Import(config Config, storage Storage, address string, source Saver, lastIndex uint64) error {
 	if source == nil || config.SnapshotDir == "" {
 		return fmt.Errorf("%w: Import needs a source and a SnapshotDir", ErrConfig)
@@ -72,13 +73,8 @@ func Import(config Config, storage Storage, address string, source Saver, lastIn
 	if lastIndex > importIndexMax {
 		return fmt.Errorf("%w: the last index %d is above the limit of 2^61", ErrConfig, lastIndex)
 	}
-	if durable, ok := source.(interface{ DurableIndex() (uint64, error) }); ok {
-		index, err := durable.DurableIndex()
-		if err != nil {
-			return fmt.Errorf("%w: DurableIndex: %w", ErrApply, err)
-		} else if index > lastIndex {
-			return fmt.Errorf("%w: the source has applied index %d, so its last index is not %d", ErrConfig, index, lastIndex)
-		}
+	if err := checkSource(source, lastIndex); err != nil {
+		return err
 	}
 	first := StoredSnapshot{Index: max(lastIndex, 1), Term: 1}
 	return seed(config, storage, address, func() (StoredSnapshot, error) { return first, nil }, func(w io.Writer) error {
@@ -91,6 +87,26 @@ func Import(config Config, storage Storage, address string, source Saver, lastIn
 		}
 		return nil
 	})
+}
+
+// checkSource checks the source of an import with those methods of a DurableFSM that it has.
+func checkSource(source Saver, lastIndex uint64) error {
+	if checker, ok := source.(interface{ IsEmpty() (bool, error) }); ok {
+		if isEmpty, err := checker.IsEmpty(); err != nil {
+			return fmt.Errorf("%w: IsEmpty of the source: %w", ErrApply, err)
+		} else if isEmpty {
+			return fmt.Errorf("%w: the source has no data to import: check the path from which it was opened", ErrConfig)
+		}
+	}
+	if durable, ok := source.(interface{ DurableIndex() (uint64, error) }); ok {
+		if index, err := durable.DurableIndex(); err != nil {
+			return fmt.Errorf("%w: DurableIndex of the source: %w: if the data has never had an index, make that method return 0 for it, "+
+				"as docs/reference/migrating.md describes", ErrApply, err)
+		} else if index > lastIndex {
+			return fmt.Errorf("%w: the source has applied index %d, so its last index is not %d", ErrConfig, index, lastIndex)
+		}
+	}
+	return nil
 }
 
 // seed makes an empty storage the first server of a new cluster. begin returns the index and the term of its
