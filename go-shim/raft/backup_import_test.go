@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pontoon.dev/go-shim/raft"
@@ -121,6 +122,7 @@ func TestEverySyncedStateIsProtected(t *testing.T) {
 			c.Crash(1)
 			c.must(errors.Join(err, os.Remove(filepath.Join(c.dirs[1], "synced"))))
 			c.Start(1)
+			synctest.Wait()
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -273,8 +275,9 @@ func TestMarkIsIgnoredAfterTheFirstCommand(t *testing.T) {
 }
 
 func TestFailedImportLeavesNothing(t *testing.T) {
-	declines := database(0, "x")
+	declines, unreadable := database(0, "x"), database(0, "x")
 	declines.fail("Save", io.ErrClosedPipe)
+	unreadable.fail("IsEmpty", io.ErrClosedPipe)
 	dir := t.TempDir()
 	for name, test := range map[string]struct {
 		dir       string
@@ -286,6 +289,8 @@ func TestFailedImportLeavesNothing(t *testing.T) {
 		"no SnapshotDir": {"", database(0, "x"), 0, raft.ErrConfig},
 		"low index":      {dir, database(5000, "x"), 1, raft.ErrConfig},
 		"huge index":     {dir, database(0, "x"), 1<<61 + 1, raft.ErrConfig},
+		"empty source":   {dir, database(0), 90_000, raft.ErrConfig},
+		"IsEmpty fails":  {dir, unreadable, 0, io.ErrClosedPipe},
 		"Save declines":  {dir, declines, 0, io.ErrClosedPipe},
 		"no flush":       {dir, &text{all: "x", skipsFlush: true}, 0, raft.ErrSnapshotFailed},
 	} {
@@ -294,5 +299,17 @@ func TestFailedImportLeavesNothing(t *testing.T) {
 		if files, _ := os.ReadDir(dir); !errors.Is(err, test.want) || log.Saves() > 0 || len(files) > 0 {
 			t.Errorf("%s: %v, want %v; %d saves, files %v", name, err, test.want, log.Saves(), files)
 		}
+	}
+}
+
+// withoutIndex is a read-only database that lacks the table for its index.
+type withoutIndex struct{ *ledger }
+
+func (withoutIndex) DurableIndex() (uint64, error) { return 0, os.ErrNotExist }
+
+func TestImportSaysHowToReadADatabaseWithoutAnIndex(t *testing.T) {
+	err := raft.Import(raft.Config{ID: 1, SnapshotDir: t.TempDir()}, &storage.Memory{}, "host", withoutIndex{database(0, "x")}, 0)
+	if !errors.Is(err, os.ErrNotExist) || !strings.Contains(err.Error(), "return 0") {
+		t.Errorf("got %v, want the cause and the remedy", err)
 	}
 }

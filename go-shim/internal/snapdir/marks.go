@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"pontoon.dev/go-shim/internal/pinned"
 )
@@ -25,26 +24,40 @@ func MarkPending(home pinned.Dir, path string) (mark string, err error) {
 
 // MarkSynced records that the state machine has stored an index. The mark may be lost, which only omits a check.
 func (d *Dir) MarkSynced() {
-	if home, err := d.location.find(); err == nil && !IsSynced(d.Path) {
+	home, err := d.location.find()
+	if err != nil {
+		return
+	}
+	if isMarked, _ := IsSynced(d.Path); !isMarked { // writing it again does no harm
 		_ = home.Change(func() error { return os.WriteFile(d.Join(synced), nil, 0o600) })
 		d.location.noteFiles()
 	}
 }
 
 // IsPending reports whether a snapshot file in dir is marked.
-func IsPending(dir, name string) bool { return exists(filepath.Join(dir, name+pending)) }
+func IsPending(dir, name string) (bool, error) { return exists(filepath.Join(dir, name+pending)) }
 
 // IsSynced reports whether dir has the mark of MarkSynced.
-func IsSynced(dir string) bool { return exists(filepath.Join(dir, synced)) }
+func IsSynced(dir string) (bool, error) { return exists(filepath.Join(dir, synced)) }
 
-func exists(path string) bool {
+func exists(path string) (bool, error) {
 	_, err := os.Lstat(path)
-	return err == nil
+	if errors.Is(err, os.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // ClearMarks durably removes the marks, before a Restore of the named snapshot file.
 func (d *Dir) ClearMarks(ctx context.Context, name string) error {
-	marks := slices.DeleteFunc([]string{d.Join(name + pending), d.Join(synced)}, func(mark string) bool { return !exists(mark) })
+	var marks []string
+	for _, mark := range []string{d.Join(name + pending), d.Join(synced)} {
+		if isThere, err := exists(mark); err != nil {
+			return err
+		} else if isThere {
+			marks = append(marks, mark)
+		}
+	}
 	if len(marks) == 0 {
 		return nil
 	}
