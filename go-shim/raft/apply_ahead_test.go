@@ -194,7 +194,6 @@ func TestRescuesLeaveASnapshotThatWaitsForAHungSave(t *testing.T) {
 			c.must(err)
 			synctest.Wait()
 		}
-		// Another snapshot would begin with a sweep, which waits for a hung storage.Disk and so blocks later rescues.
 		if files := c.files(leader); len(before) != 1 || !slices.Equal(files, before) {
 			c.Errorf("the snapshot directory has %v before the rescues, and %v after them", before, files)
 		}

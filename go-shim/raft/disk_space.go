@@ -2,6 +2,7 @@ package raft
 
 import (
 	"log/slog"
+	"time"
 
 	"pontoon.dev/go-shim/internal/space"
 	"pontoon.dev/go-shim/internal/storageinfo"
@@ -35,7 +36,7 @@ func (n *Node) initSpace() {
 	}
 	if n.files != nil {
 		s.snapshotDir = n.files.Path
-		n.files.Reclaim = n.freeSpace
+		n.files.Reclaim = n.reclaim
 	}
 }
 
@@ -169,6 +170,33 @@ func (r *replica) hasReachedTrigger() bool {
 		return true
 	default:
 		return r.snapshots.appliedBytes >= trigger
+	}
+}
+
+// reclaim makes room for a snapshot file that waits for this many free bytes. That needs the log's lock, so the file goes
+// on without the room once the log hangs. A rescue would otherwise wait as long as the disk does.
+func (n *Node) reclaim(fileWants uint64) {
+	var done chan struct{}
+	for {
+		n.mu.Lock()
+		isHung := n.replica.isDiskHung()
+		if !isHung && done == nil {
+			done = make(chan struct{})
+			n.spawn(func() {
+				defer close(done)
+				n.sweep() // first, because the plan would take an old file for a lack of room
+				n.freeSpace(fileWants)
+			})
+		}
+		n.mu.Unlock()
+		if isHung {
+			return
+		}
+		select {
+		case <-done:
+			return
+		case <-time.After(n.replica.electionTimeoutMin):
+		}
 	}
 }
 

@@ -6,3 +6,6 @@ func (n *Node) ScaleSnapshotTrigger(minimum uint64) {
 	defer n.mu.Unlock()
 	n.replica.snapshotBytes = minimum
 }
+
+// Sweep removes the snapshot files that the node does not need.
+func (n *Node) Sweep() { n.sweep() }
