@@ -153,7 +153,7 @@ func obstacleOf(peer status) string {
 
 // adviseOnRival says how to choose between this server's directory and that of a running peer.
 func adviseOnRival(peer status) string {
-	advice := "Stop both, and " + compareFirst
+	advice := "Rescue it while it runs. Then stop both, and " + compareFirst
 	if peer.Last == nil {
 		return advice
 	}

@@ -43,5 +43,5 @@ func (s *server) runUntilStopped() error {
 		}
 	case <-ctx.Done():
 	}
-	return fmt.Errorf("server %d did not shut down within %v: no acknowledged write is lost", id, timeout)
+	return fmt.Errorf("server %d did not shut down within %v: check its disk, and keep its directory", id, timeout)
 }
