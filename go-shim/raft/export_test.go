@@ -7,5 +7,5 @@ func (n *Node) ScaleSnapshotTrigger(minimum uint64) {
 	n.replica.snapshotBytes = minimum
 }
 
-// Sweep removes the snapshot files that the node does not need.
-func (n *Node) Sweep() { n.sweep() }
+// Sweep removes the snapshot files that a node does not need.
+func Sweep(n *Node) { n.sweep() }

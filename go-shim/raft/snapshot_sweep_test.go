@@ -118,7 +118,7 @@ func TestSweepThatWaitsForTheLogKeepsALaterFileOfTheSameName(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.put(leader, name)
 		log.checksWait.Store(true)
-		go node.Sweep()
+		go raft.Sweep(node)
 		time.Sleep(time.Second)
 		_, err := node.TakeSnapshot(c.Context())
 		c.must(err)

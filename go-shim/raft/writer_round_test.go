@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,8 +76,12 @@ func TestRoundIsNotHeldForAnFSMThatIsSlowerThanARound(t *testing.T) {
 
 func TestLabSnapshotIsSavedWhenItReturns(t *testing.T) {
 	onFake(t, func(n *Node, machine *fake, h *host) {
+		if _, err := n.Propose(context.Background(), nil); err != nil {
+			t.Fatal(err)
+		}
+		saves := n.Stats().Saves
 		h.save = func([]byte) error { time.Sleep(time.Second); return nil }
-		if err := n.Snapshot(1, nil); err != nil || n.Stats().Saves != 1 {
+		if err := n.Snapshot(1, nil); err != nil || n.Stats().Saves != saves+1 {
 			t.Errorf("%v, %+v", err, n.Stats())
 		}
 	})
