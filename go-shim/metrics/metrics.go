@@ -57,6 +57,8 @@ var metrics = []metric{
 	{"commands_waited_total", "Times that a command had to wait before it could enter the log. Waiting is normal in a burst.", counter,
 		func(s *raft.Stats) float64 { return float64(s.Waited) }},
 	{"leader_changes_total", "Times that this server learned of a new leader or lost its leader.", counter, func(s *raft.Stats) float64 { return float64(s.LeaderChanges) }},
+	{"slow_disk_handovers_total", "Times that this server began to transfer its leadership because its disk was slow.", counter,
+		func(s *raft.Stats) float64 { return float64(s.SlowDiskHandovers) }},
 	{"commands_total", "Commands that this server has appended to the log as leader.", counter, func(s *raft.Stats) float64 { return float64(s.Started) }},
 	{"requests_received_total", "Requests from other servers.", counter, func(s *raft.Stats) float64 { return float64(s.Received) }},
 	{"requests_lost_total", "Requests to other servers that got no reply.", counter, func(s *raft.Stats) float64 { return float64(s.Undelivered) }},

@@ -214,7 +214,7 @@ func TestLeaderWhoseSaveHangsIsReplacedAlthoughItApplies(t *testing.T) {
 
 func TestLeaderWithATenthOfTheNeededDiskRateHasABoundedBacklog(t *testing.T) {
 	const backlogBytes, aheadBytes, commandBytes = 4 * mib, 16 * mib, 200 * kib
-	runBurst(t, 3, fastDisk, func(config *raft.Config) { config.MaxBacklogBytes = backlogBytes }, func(c *burst) {
+	runBurst(t, 3, fastDisk, declining(func(config *raft.Config) { config.MaxBacklogBytes = backlogBytes }), func(c *burst) {
 		c.disks[c.id].bytesPerSecond.Store(2 * mib)
 		command := make([]byte, commandBytes)
 		for range 400 {
@@ -234,7 +234,7 @@ func TestLeaderWithATenthOfTheNeededDiskRateHasABoundedBacklog(t *testing.T) {
 // Callers that ran far ahead of such a disk would all wait for one long Save.
 func TestLeaderWithALowDiskRateSlowsItsCallersEvenly(t *testing.T) {
 	const rate, commandBytes, limit = 512 * kib, 32 * kib, 500 * time.Millisecond
-	runBurst(t, 3, rate, nil, func(c *burst) {
+	runBurst(t, 3, rate, declining(nil), func(c *burst) {
 		for id, disk := range c.disks {
 			if id != c.id {
 				disk.bytesPerSecond.Store(fastDisk)

@@ -1,11 +1,8 @@
 package raft_test
 
 import (
-	"bytes"
-	"log/slog"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"pontoon.dev/go-shim/raft"
@@ -41,40 +38,6 @@ func TestEveryFaultNamesADiskThatTakesSeconds(t *testing.T) {
 			}
 			if faults == 0 && delay > 2*time.Second {
 				t.Errorf("saves of %v caused no fault", delay)
-			}
-		})
-	}
-}
-
-func TestLeaderLogsItsSlowDiskOnceIfTheOthersAreFast(t *testing.T) {
-	const fast, slow = 2 * time.Millisecond, 400 * time.Millisecond
-	for _, row := range []struct {
-		leader, first, second time.Duration
-		lines                 int
-	}{{slow, fast, fast, 1}, {slow, slow, fast, 0}, {slow, slow / 2, slow / 2, 0}, {fast, slow, slow, 0}, {fast, 0, 0, 0}} {
-		rafttest.Run(t, 3, func(c *rafttest.Cluster) {
-			var log bytes.Buffer
-			logger := slog.New(slog.NewTextHandler(&log, nil))
-			c.New = func(config raft.Config) (*raft.Node, error) {
-				config.Logger = logger
-				return raft.New(config, &journal{}, c.Stores[config.ID], c.Network.Endpoint(config.ID))
-			}
-			c.StartAll()
-			leader, others := c.Leader(), []time.Duration{row.first, row.second}
-			for id, node := range c.Nodes {
-				delay := row.leader
-				if node != leader {
-					delay, others = others[0], others[1:]
-				}
-				c.Stores[id].SetDelay(delay)
-			}
-			for range 200 {
-				leader.Start([]byte("write"))
-				time.Sleep(70 * time.Millisecond)
-			}
-			synctest.Wait()
-			if strings.Count(log.String(), "RAFT LEADER") != row.lines || leader.Health() != nil || c.Leader() != leader {
-				t.Errorf("%+v: health %v, log:\n%s", row, leader.Health(), &log)
 			}
 		})
 	}

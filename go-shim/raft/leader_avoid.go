@@ -3,7 +3,8 @@ package raft
 import "log/slog"
 
 // A leader with Config.AvoidLeadership offers the leadership to an idle voter. A voter with the option declines
-// such offers, so leadership cannot move in a circle that way. The type offers limits the attempts.
+// such offers, so leadership cannot move in a circle that way. The type offers limits the attempts. A leader with a
+// slow disk makes the same offer.
 
 // offerLeadership starts a transfer, and records it.
 func (r *replica) offerLeadership(to voterReport) {
@@ -11,10 +12,13 @@ func (r *replica) offerLeadership(to voterReport) {
 		return // the next health check tries again
 	}
 	wait, isRetry := r.offers.record(to, r.state.Term, r.timer.elapsed)
-	if isRetry {
+	switch {
+	case !r.avoidsLeadership:
+		r.noteSlowHandover(to.id)
+	case isRetry:
 		r.logLater(slog.LevelWarn, "raft: this leader avoids leadership, and tries again a voter that did not keep it",
 			"to", to.id, "next_attempt", wait, "remedy", "check that voter's disk, and its network to the other voters")
-	} else {
+	default:
 		r.logLater(slog.LevelInfo, "raft: this leader avoids leadership, and transfers it", "to", to.id)
 	}
 }

@@ -19,7 +19,7 @@ const (
 	offerWaitMax      = 5000 // in election timeouts
 )
 
-// offers is the record of the transfers that a server has made because of Config.AvoidLeadership.
+// offers is the record of the transfers that a server has made because of Config.AvoidLeadership or its slow disk.
 // Its times are durations since the node started.
 type offers struct {
 	electionTimeout time.Duration

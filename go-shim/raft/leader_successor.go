@@ -15,6 +15,7 @@ type handover struct {
 	isOutOfTime bool
 	isOptional  bool           // the leader can serve, so only a voter that serves immediately will do
 	deferred    deferredVoters // with isOptional, the voters that it does not try yet
+	fastVoters  []uint64       // if the reason is the leader's slow disk, the only voters that will do
 }
 
 // successorStep is what a leader does with the voters' reports so far.

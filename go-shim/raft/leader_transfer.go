@@ -69,6 +69,10 @@ func (r *replica) startTransfer(to uint64) error {
 	if to == r.state.ID && r.state.Role == core.Leader { // the core would cancel another caller's transfer
 		return fmt.Errorf("%w: server %d is already the leader", ErrMembers, to)
 	}
+	r.appendQueued() // the transfer would reject the held calls
+	if r.err != nil {
+		return r.err
+	}
 	step, err := r.core.Transfer(r.now(), to)
 	switch {
 	case err == nil:

@@ -109,6 +109,16 @@ func runBurst(t *testing.T, servers int, diskRate int64, configure func(*raft.Co
 	})
 }
 
+// declining makes every voter decline the offer of a leader with a slow disk, and then calls configure, if there is one.
+func declining(configure func(*raft.Config)) func(*raft.Config) {
+	return func(config *raft.Config) {
+		config.AvoidLeadership = true
+		if configure != nil {
+			configure(config)
+		}
+	}
+}
+
 // changeable makes runBurst bootstrap the servers, so that the members can change.
 func changeable(config *raft.Config) { config.Voters = nil }
 

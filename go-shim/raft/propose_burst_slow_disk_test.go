@@ -27,7 +27,7 @@ func TestLeaderStaysWhileItsDiskMakesProgress(t *testing.T) {
 		{"long commands", 10 * mib, fastDisk, 4, 6 * mib},
 	} {
 		t.Run(cell.name, func(t *testing.T) {
-			runBurst(t, 3, cell.diskRate, nil, func(c *burst) {
+			runBurst(t, 3, cell.diskRate, declining(nil), func(c *burst) {
 				c.disks[c.id].bytesPerSecond.Store(cell.leaderRate)
 				c.keepsLeader(func() { c.expectSuccess(c.propose(c.Context(), cell.count, cell.size)()) })
 			})
@@ -37,7 +37,7 @@ func TestLeaderStaysWhileItsDiskMakesProgress(t *testing.T) {
 
 // The batch lasts longer than a leader's FSM may be behind.
 func TestBurstOfStartKeepsTheLeader(t *testing.T) {
-	runBurst(t, 3, fastDisk, shortTimeouts, func(c *burst) {
+	runBurst(t, 3, fastDisk, declining(shortTimeouts), func(c *burst) {
 		c.disks[c.id].bytesPerSecond.Store(10 * mib)
 		c.keepsLeader(func() {
 			c.startBehindASave(repeated(100, 256*kib)...)
@@ -50,7 +50,7 @@ func TestBurstOfStartKeepsTheLeader(t *testing.T) {
 func TestBurstThatMovesTheIdentityKeepsTheLeader(t *testing.T) {
 	for name, lastSize := range map[string]int{"long commands": mib + 1, "a short one behind them": 8} {
 		t.Run(name, func(t *testing.T) {
-			runBurst(t, 3, fastDisk, nil, func(c *burst) {
+			runBurst(t, 3, fastDisk, declining(nil), func(c *burst) {
 				c.compactLog()
 				c.disks[c.id].bytesPerSecond.Store(2 * mib)
 				c.keepsLeader(func() {
@@ -63,7 +63,7 @@ func TestBurstThatMovesTheIdentityKeepsTheLeader(t *testing.T) {
 }
 
 func TestMembershipChangeBeforeALongBatchKeepsTheLeader(t *testing.T) {
-	runBurst(t, 3, fastDisk, changeable, func(c *burst) {
+	runBurst(t, 3, fastDisk, declining(changeable), func(c *burst) {
 		c.disks[c.id].bytesPerSecond.Store(2 * mib)
 		c.keepsLeader(func() {
 			c.startBehindASave(mib)
@@ -79,7 +79,7 @@ func TestMembershipChangeBeforeALongBatchKeepsTheLeader(t *testing.T) {
 }
 
 func TestBurstOnASlowLeaderDelaysOthersByFewParts(t *testing.T) {
-	runBurst(t, 3, fastDisk, nil, func(c *burst) {
+	runBurst(t, 3, fastDisk, declining(nil), func(c *burst) {
 		c.disks[c.id].bytesPerSecond.Store(2 * mib)
 		wait := c.propose(c.Context(), 24, mib)
 		time.Sleep(4 * time.Second)
@@ -92,7 +92,7 @@ func TestBurstOnASlowLeaderDelaysOthersByFewParts(t *testing.T) {
 }
 
 func TestOldMeasurementOfAFastDiskIsNotUsed(t *testing.T) {
-	runBurst(t, 3, fastDisk, nil, func(c *burst) {
+	runBurst(t, 3, fastDisk, declining(nil), func(c *burst) {
 		c.expectSuccess(c.propose(c.Context(), 12, mib)())
 		time.Sleep(11 * time.Second)
 		c.disks[c.id].bytesPerSecond.Store(2 * mib)
@@ -203,10 +203,11 @@ func TestLeaderThatGetsNoRepliesStepsDownBetweenParts(t *testing.T) {
 	})
 }
 
-func TestSlowLeaderIsReportedDuringABurst(t *testing.T) {
+func TestSlowLeaderHandsOverAfterTheBurstThatItHasAccepted(t *testing.T) {
 	runBurst(t, 3, fastDisk, nil, func(c *burst) {
 		c.disks[c.id].bytesPerSecond.Store(2 * mib)
 		c.expectSuccess(c.propose(c.Context(), 14, mib)())
+		c.Leader(c.id)
 		if count := strings.Count(c.Logs(), "this leader's disk is slow"); count != 1 {
 			c.Errorf("%d warnings:\n%s", count, c.Logs())
 		}

@@ -21,6 +21,8 @@ type waitingCall struct {
 	isCurrentTerm bool // no term has begun since the entry was appended
 	isCommitted   bool // the commit index has reached the entry's index
 	isBehindHang  bool // this server has yet to store its log up to that index, and its disk hangs
+	// isHandedOver is true shortly after this server has stepped down in a transfer, whose target has the entry.
+	isHandedOver bool
 	// isBehindRestore is true if the FSM is restoring a snapshot, and this server stepped down at least an
 	// election timeout ago.
 	isBehindRestore bool
@@ -31,7 +33,9 @@ func decideWaitingCall(call waitingCall) callOutcome {
 	switch {
 	case call.isLeader && call.isCurrentTerm:
 		return keepWaiting
-	case !call.isCommitted:
+	case !call.isCommitted && call.isLeader:
+		return failLeadershipLost // the entry may be gone, and a new command would get its index
+	case !call.isCommitted && !call.isHandedOver:
 		return failLeadershipLost // no later leader may ever reach this server
 	case !call.isCurrentTerm && call.isBehindHang:
 		return failLeadershipLost // that may be why this server was replaced
@@ -55,6 +59,7 @@ func (r *replica) failOrphanedProposals() {
 			isCurrentTerm:   c.Term >= s.Term,
 			isCommitted:     c.Index <= s.CommitIndex,
 			isBehindHang:    isDiskHung && c.Index > r.state.StableIndex,
+			isHandedOver:    r.timer.elapsed < r.proposals.handedOverUntil,
 			isBehindRestore: isBehindRestore,
 		}) == failLeadershipLost
 	})
@@ -67,7 +72,7 @@ func (r *replica) failStrandedCalls() {
 		forwarded.FailRange(1, r.applier.restoring, ErrOvertaken)
 		r.failOrphanedProposals()
 	}
-	if r.isDiskHung() {
+	if r.isDiskHung() || r.state.Role != core.Leader { // the latter ends the wait after a transfer
 		r.failOrphanedProposals()
 	}
 	if r.disk.lost != nil && r.isDiskHung() { // the save waits for files that may never return

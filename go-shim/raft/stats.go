@@ -39,6 +39,9 @@ type Counters struct {
 	// Waited counts how often a command had to wait before it could enter the log, either for earlier commands
 	// to be saved and sent, or because the log was at its limit. The first is normal in a burst.
 	Waited uint64
+	// SlowDiskHandovers counts the leadership transfers that this server has begun because its disk was much slower than
+	// those of a majority.
+	SlowDiskHandovers uint64
 }
 
 // Stats are a node's metrics.
