@@ -7,7 +7,6 @@ import (
 	"net"
 
 	"pontoon.dev/go-shim/internal/buffers"
-	"pontoon.dev/go-shim/internal/goexit"
 	"pontoon.dev/go-shim/internal/stack"
 	"pontoon.dev/go-shim/internal/transporterr"
 	"pontoon.dev/go-shim/raft"
@@ -53,91 +52,70 @@ func (t *TCP) answerRequests(conn net.Conn, hello greeting, slot *connSlot, from
 	}
 	t.start(func() { sendReceipts(slot, a.room, a.stop, a.replies) })
 	a.source, _, _ = net.SplitHostPort(fmt.Sprint(conn.RemoteAddr()))
-	t.logInvalidFrame(conn, readAll(a.next, t.stopNodes))
+	var err error
+	for err == nil {
+		err = a.takeRequest()
+	}
+	t.logInvalidFrame(conn, err)
 	a.turns.wait() // a dead leader's last request must not follow the report that it is down
 }
 
-// next reads a frame, and returns the task of answering it. A group's requests begin in the order of their arrival,
-// because a follower rejects entries that overtake earlier ones.
-func (a *answerer) next() (*task, error) {
+// takeRequest reads a frame, and starts a goroutine that answers it. A group's requests begin in the order of their
+// arrival, because a follower rejects entries that overtake earlier ones.
+func (a *answerer) takeRequest() error {
 	t := a.transport
 	request, err := a.requests.next()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if request.isPing() {
 		a.replies.tryQueue(frame{}) // otherwise the queued replies serve the same purpose
-		return nil, nil
+		return nil
 	}
 	a.slot.inFlight.Add(1)
 	select {
 	case a.room <- struct{}{}:
 	case <-a.broken:
-		return nil, net.ErrClosed
+		return net.ErrClosed
 	}
 	if !t.enter(&t.handling) {
-		return nil, net.ErrClosed
+		return net.ErrClosed
 	}
-	t.running.Add(1) // answer ends this and handling
 	peer, previous, turn := t.peer(request.group), a.turns.latest[request.group], make(chan struct{})
 	if peer != nil {
 		a.turns.add(request.group, turn)
 	}
-	return &task{request.group, func() {
+	t.start(func() {
+		stack.Grow()
+		defer func() { <-a.room }()
+		defer a.slot.inFlight.Add(-1)
 		if previous != nil {
 			<-previous
 		}
-		a.begin(peer, request, turn)
-	}}, nil
+		reply, err := t.handle(peer, request.body, turn)
+		if err == nil {
+			a.from.noteSource(request.group, a.source)
+		}
+		a.replies.queue(frame{number: request.number, failed: err != nil, body: reply}, a.stop)
+	})
+	return nil
 }
 
-// begin passes a request to its peer, and closes turn when the next may follow. It leaves any wait, except for the
-// request's own write, to another goroutine.
-func (a *answerer) begin(peer Peer, request frame, turn chan struct{}) {
-	node, isNode := peer.(*raft.Node) // a type that embeds a node may have its own Handle
-	if !isNode {
-		go a.answer(request, func() ([]byte, error) {
-			close(turn)
-			if peer == nil {
-				return nil, ErrUnreachable
-			}
-			return peer.Handle(request.body)
-		})
-		return
-	}
-	call := raft.Internals(node).BeginHandle(request.body)
-	close(turn)
-	handle := func() ([]byte, error) {
+// handle passes a request to its peer, and closes turn when the next may follow. The caller has entered t.handling.
+func (t *TCP) handle(peer Peer, request []byte, turn chan struct{}) ([]byte, error) {
+	defer t.handling.Done()
+	if node, isNode := peer.(*raft.Node); isNode { // a type that embeds a node may have its own Handle
+		call := raft.Internals(node).BeginHandle(request)
+		close(turn)
 		reply, err := call.Reply()
-		buffers.Put(request.body) // any other peer may keep it
+		buffers.Put(request) // any other peer may keep it
 		return reply, err
 	}
-	if call.OnlyWrites() {
-		a.answer(request, handle)
-	} else {
-		go a.answer(request, handle)
+	close(turn)
+	if peer == nil {
+		return nil, ErrUnreachable
 	}
-}
-
-// answer sends the result of handle.
-func (a *answerer) answer(request frame, handle func() ([]byte, error)) {
-	stack.Grow()
-	defer a.transport.running.Done()
-	defer func() { <-a.room }()
-	defer a.slot.inFlight.Add(-1)
-	reply := frame{number: request.number}
-	goexit.Run(func() {
-		defer a.transport.handling.Done()
-		body, err := handle()
-		reply.body, reply.failed = body, err != nil
-	}, a.transport.stopNodes)
-	if !reply.failed {
-		a.from.noteSource(request.group, a.source)
-	}
-	isQuiet := a.slot.inFlight.Load() == 1 // otherwise several replies can share a write
-	if !isQuiet || !a.replies.writeNow(reply) {
-		a.replies.queue(reply, a.stop)
-	}
+	return peer.Handle(request)
 }
 
 // logInvalidFrame logs err if it is a corrupt frame, which points to faulty hardware, or shows an incompatible release.

@@ -118,7 +118,7 @@ func (t *TCP) connectInTime(ctx context.Context, address string) (net.Conn, erro
 	if err != nil {
 		return nil, err
 	}
-	return &dialedConn{Conn: newSocket(conn)}, nil
+	return &dialedConn{Conn: conn}, nil
 }
 
 // warnIfOwnNameIsLoopback runs when a peer turns out to be on another machine. Many hosts map their own

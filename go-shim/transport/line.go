@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"pontoon.dev/go-shim/internal/stack"
 	"pontoon.dev/go-shim/internal/transporterr"
 )
 
@@ -21,8 +22,6 @@ const (
 	silence = 10 * time.Second
 	// redial is the pause after a connection that failed; it doubles up to redialMax.
 	redial, redialMax = 20 * time.Millisecond, time.Second
-	// quietRequests is how many requests may be in progress on a quiet connection. A slower follower is often two behind.
-	quietRequests = 3
 )
 
 var (
@@ -68,7 +67,6 @@ type line struct {
 // awaited is a request that has no reply yet.
 type awaited struct {
 	done  func(reply []byte, err error)
-	group uint64
 	bytes int
 }
 
@@ -98,11 +96,10 @@ func (l *line) queue(request frame, done func(reply []byte, err error)) error {
 	l.unusedRounds.Store(0)
 	l.number = max(l.number+1, 1) // 0 is the ID of no request
 	request.number = uint64(l.number)
-	isWritten := len(l.waiting) < quietRequests && l.outbox.writeNow(request)
-	if !isWritten && !l.outbox.tryQueue(request) {
+	if !l.outbox.tryQueue(request) {
 		return errQueueFull
 	}
-	l.waiting[l.number] = awaited{done, request.group, len(request.body)}
+	l.waiting[l.number] = awaited{done, len(request.body)}
 	l.waitingBytes += len(request.body)
 	return nil
 }
@@ -204,17 +201,19 @@ func (l *line) use(conn net.Conn, outbox *outbox) error {
 	l.mu.Lock()
 	l.roundTrip, l.tryingSince, l.rest = time.Since(began), time.Time{}, 0
 	l.mu.Unlock()
-	err = readAll(func() (*task, error) { return l.nextReply(replies) }, l.transport.stopNodes)
+	for err == nil {
+		err = l.takeReply(replies)
+	}
 	l.transport.logInvalidFrame(conn, err)
 	l.transport.noteDisconnected(l.to, err)
 	return err
 }
 
-// nextReply reads a frame, and returns the call of its request's callback, if it has one.
-func (l *line) nextReply(replies *frameReader) (*task, error) {
+// takeReply reads a frame. If a request waits for it, a new goroutine calls that request's callback.
+func (l *line) takeReply(replies *frameReader) error {
 	reply, err := replies.next()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	number := uint32(reply.number)
 	l.mu.Lock()
@@ -225,12 +224,15 @@ func (l *line) nextReply(replies *frameReader) (*task, error) {
 	l.closeIfDrained()
 	switch {
 	case request.done == nil:
-		return nil, nil
 	case reply.failed:
-		return &task{request.group, func() { request.done(nil, errRejected) }}, nil
+		go request.done(nil, errRejected)
 	default:
-		return &task{request.group, func() { request.done(reply.body, nil) }}, nil
+		go func() {
+			stack.Grow()
+			request.done(reply.body, nil)
+		}()
 	}
+	return nil
 }
 
 // ping asks the other transport for a frame, if there is a connection. No node takes part.
@@ -294,7 +296,7 @@ func (l *line) drain() {
 	}
 	for number, request := range l.waiting {
 		go request.done(nil, errForgotten)
-		l.waiting[number] = awaited{ignoreReply, request.group, request.bytes}
+		l.waiting[number] = awaited{ignoreReply, request.bytes}
 	}
 	l.transport.start(func() {
 		select {
