@@ -82,7 +82,7 @@ func (r *replica) skipToElection() {
 	}
 	skipped := max(time.Duration(r.timer.deadline)*time.Millisecond-time.Since(r.timer.started), 0)
 	r.timer.started = r.timer.started.Add(-skipped)
-	r.timer.armed = core.NoDeadline // the timer was set by the old clock
+	r.timer.armed = noDeadline // the timer was set by the old clock
 	// Work in progress must not appear to have stalled.
 	r.writer.busySince += skipped
 	r.applier.busySince += skipped

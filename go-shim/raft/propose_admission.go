@@ -197,6 +197,8 @@ func (n *Node) emptyGate(ctx context.Context) error {
 	n.mu.Lock()
 	n.replica.proposals.gate.Mark()
 	n.replica.proposals.gate.CallAll()
+	n.replica.appendQueued()
+	n.replica.schedule()
 	n.mu.Unlock()
 	return n.awaitMarked(ctx)
 }

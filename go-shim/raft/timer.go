@@ -1,21 +1,24 @@
 package raft
 
 import (
+	"math"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/stack"
 )
 
-// timer is a node's clock and its only timer. All times but elapsed are milliseconds since started.
+// timer is a node's clock and its only timer. Its times count from started.
 type timer struct {
 	started  time.Time
 	elapsed  time.Duration // at the latest input
-	deadline uint64        // when the core needs a tick
-	armed    uint64        // when handle fires; core.NoDeadline if it is not set
+	deadline uint64        // when the core needs a tick, in milliseconds
+	armed    time.Duration // when handle fires; noDeadline if it is not set
 	handle   *time.Timer
 	callback func() // Node.onTimer
 }
+
+const noDeadline = time.Duration(math.MaxInt64)
 
 func (t *timer) stop() {
 	if t.handle != nil {
@@ -23,7 +26,7 @@ func (t *timer) stop() {
 	}
 }
 
-// alarm is a time at which the node has something to do. The zero value is not set.
+// alarm is a time in milliseconds at which the node has something to do. The zero value is not set.
 type alarm uint64
 
 func alarmIn(now uint64, wait time.Duration) alarm { return alarm(now + max(milliseconds(wait), 1)) }
@@ -71,13 +74,17 @@ func (r *replica) nextTick() uint64 {
 // deadline, and then cost no timer operation.
 func (r *replica) arm() {
 	t := &r.timer
-	next := min(r.nextTick(), r.round.limit.at(), r.reads.followAt(),
+	nextMS := min(r.nextTick(), r.round.limit.at(), r.reads.followAt(),
 		r.reads.retry.at(), r.snapshots.retry.at(), r.health.check.at(), r.health.followUp.at())
+	next := r.round.pool.deadline()
+	if nextMS < milliseconds(noDeadline) {
+		next = min(next, time.Duration(nextMS)*time.Millisecond)
+	}
 	if next >= t.armed || r.err != nil {
 		return
 	}
 	t.armed = next
-	wait := time.Duration(next)*time.Millisecond - time.Since(t.started)
+	wait := next - time.Since(t.started)
 	if r.heartbeat > 0 && wait > r.heartbeat/2 {
 		wait = r.align(wait)
 	}
@@ -113,7 +120,7 @@ func (n *Node) onTimer() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if r := n.replica; r.err == nil {
-		r.timer.armed = core.NoDeadline
+		r.timer.armed = noDeadline
 		r.tick(r.now())
 	}
 }

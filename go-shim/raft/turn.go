@@ -15,8 +15,11 @@ func (r *replica) schedule() {
 	if r.err != nil {
 		return
 	}
+	holdsWrites := r.holdsWrites()
 	if !r.holdsRound() {
-		r.appendQueued()
+		if !holdsWrites {
+			r.appendQueued()
+		}
 		switch w := &r.writer; {
 		case r.sender.isBusy: // finishOutput schedules again
 		case !w.isBusy && (w.hasWork || r.hasOutput()):
