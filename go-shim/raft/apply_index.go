@@ -11,6 +11,9 @@ import (
 // state from before the entry or from after it, while State.AppliedIndex is the same for both. A snapshot of the later
 // state at that index would have the entry applied twice. So the node remembers each index that it has reported during
 // a call, and Node.Snapshot rejects it.
+//
+// That also rejects a program which has its index from Entry.Index, and asks for the state for another reason. So after a
+// rejection, the index that is reported during a call stays as it is, and that program's next snapshot succeeds.
 
 // uncertainIndexesMax bounds the memory of a node that is often asked for its state, and takes no snapshot.
 const uncertainIndexesMax = 4096
@@ -23,6 +26,8 @@ type fsmProgress struct {
 
 	uncertain      []uint64 // in ascending order, the indexes that were reported during a later call
 	forgottenUntil uint64   // the indexes up to here may have been reported in that way too
+	reported       uint64   // the latest one, at any time
+	hasRejected    bool     // since the latest snapshot
 	hasWarned      bool
 }
 
@@ -37,17 +42,21 @@ func (n *Node) deliveredIndex() uint64 {
 	return n.replica.state.DeliveredIndex
 }
 
-// noteReported follows each call that gives an applied index to the program.
-func (r *replica) noteReported(index uint64) {
+// reportIndex returns the applied index that the program gets, given the true one.
+func (r *replica) reportIndex(index uint64) uint64 {
 	p := &r.applier.fsm
-	isKnown := len(p.uncertain) > 0 && p.uncertain[len(p.uncertain)-1] == index
-	if r.snapshots.files != nil || p.given.Load() <= index || isKnown {
-		return
+	isInCall := p.given.Load() > index
+	if !isInCall || !p.hasRejected {
+		p.reported = index
 	}
-	if len(p.uncertain) == uncertainIndexesMax {
-		p.forgottenUntil, p.uncertain = p.uncertain[0], p.uncertain[1:]
+	isKnown := len(p.uncertain) > 0 && p.uncertain[len(p.uncertain)-1] == p.reported
+	if isInCall && !isKnown && r.snapshots.files == nil {
+		if len(p.uncertain) == uncertainIndexesMax {
+			p.forgottenUntil, p.uncertain = p.uncertain[0], p.uncertain[1:]
+		}
+		p.uncertain = append(p.uncertain, p.reported)
 	}
-	p.uncertain = append(p.uncertain, index)
+	return p.reported
 }
 
 // checkSnapshotIndex rejects an index that may not describe the state which the program has passed with it.
@@ -58,8 +67,10 @@ func (r *replica) checkSnapshotIndex(index uint64) error {
 	case index <= state.SnapshotIndex, index > max(state.AppliedIndex, p.given.Load()):
 		return r.outOfRange(index)
 	case !wasReported && index > p.forgottenUntil:
+		p.hasRejected = false
 		return nil
 	}
+	p.hasRejected = true
 	err := fmt.Errorf("%w: State or Stats reported index %d while the FSM was applying a later entry, which the snapshot may contain: "+
 		"call Snapshot at the end of Apply, with Entry.Index", ErrOutOfRange, index)
 	if !p.hasWarned { // programs expect an ErrOutOfRange now and then, and ignore it

@@ -202,3 +202,48 @@ func TestIndexStaysRejectedAfterManyLaterReports(t *testing.T) {
 		}
 	})
 }
+
+// The FSM asks for the state in each call, as to learn the size of the log, and snapshots the state from before the call.
+func TestProgramWithItsOwnIndexGetsItsNextSnapshotAccepted(t *testing.T) {
+	var running atomic.Pointer[raft.Node]
+	var rejections, accepted int
+	var reported, previous uint64
+	counter := &lockedCounter{}
+	counter.inApply = func(entry raft.Entry) {
+		defer func() { previous = entry.Index }()
+		node := running.Load()
+		if node == nil || previous == 0 {
+			return
+		}
+		state := node.State()
+		if state.AppliedIndex < reported {
+			t.Errorf("the applied index falls from %d to %d", reported, state.AppliedIndex)
+		}
+		reported = state.AppliedIndex
+		if previous < state.SnapshotIndex+10 {
+			return
+		}
+		if err := node.Snapshot(previous, []byte(strconv.Itoa(counter.count-1))); err != nil {
+			rejections++
+		} else {
+			accepted++
+		}
+	}
+	runCounter(t, counter, func(_ *rafttest.Cluster, node *raft.Node) { running.Store(node) })
+	if accepted < countedCommands/12 || rejections > accepted+1 {
+		t.Errorf("%d snapshots are accepted, and %d rejected", accepted, rejections)
+	}
+}
+
+func TestReportedIndexStaysRejectedWhileItDoesNotAdvance(t *testing.T) {
+	eachCounter(t, func(t *testing.T, counter *lockedCounter, fsm raft.FSM) {
+		runCounter(t, fsm, func(c *rafttest.Cluster, node *raft.Node) {
+			for range 3 {
+				time.Sleep(midBurst / 2)
+				if err := node.Snapshot(counter.read(func() uint64 { return node.State().AppliedIndex })); !errors.Is(err, raft.ErrOutOfRange) {
+					c.Errorf("Snapshot returns %v", err)
+				}
+			}
+		})
+	})
+}

@@ -138,7 +138,7 @@ func (n *Node) Stats() Stats {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	stats := n.collectStats(expiry)
-	n.replica.noteReported(stats.AppliedIndex)
+	stats.AppliedIndex = n.replica.reportIndex(stats.AppliedIndex)
 	return stats
 }
 
