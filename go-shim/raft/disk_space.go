@@ -173,14 +173,14 @@ func (r *replica) hasReachedTrigger() bool {
 	}
 }
 
-// reclaim makes room for a snapshot file that waits for this many free bytes. That needs the log's lock, so the file goes
-// on without the room once the log hangs. A rescue would otherwise wait as long as the disk does.
+// reclaim makes room for a snapshot file that waits for this many free bytes. That needs the log's lock. A rescue
+// must not wait as long as a hung log does, so the file then goes on without the room.
 func (n *Node) reclaim(fileWants uint64) {
 	var done chan struct{}
 	for {
 		n.mu.Lock()
-		isHung := n.replica.isDiskHung()
-		if !isHung && done == nil {
+		givesUp := n.replica.rescuers > 0 && n.replica.isDiskHung()
+		if !givesUp && done == nil {
 			done = make(chan struct{})
 			n.spawn(func() {
 				defer close(done)
@@ -189,7 +189,7 @@ func (n *Node) reclaim(fileWants uint64) {
 			})
 		}
 		n.mu.Unlock()
-		if isHung {
+		if givesUp {
 			return
 		}
 		select {

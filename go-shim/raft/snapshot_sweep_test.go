@@ -101,8 +101,12 @@ func TestSnapshotOnAHungLogDoesNotBlockRescue(t *testing.T) {
 
 func TestSnapshotOnANearlyFullVolumeWaitsForTheRoomOfAnOldFile(t *testing.T) {
 	withUnsweptFile(t, 2.5, func(c *bulk, leader uint64, log *lockedLog) {
+		log.savesWait.Store(true)
 		c.write(leader, 1, 1)
-		time.AfterFunc(5*time.Second, func() { log.checksWait.Store(false) })
+		time.AfterFunc(1500*time.Millisecond, func() {
+			log.savesWait.Store(false)
+			log.checksWait.Store(false)
+		})
 		_, err := c.Nodes[leader].TakeSnapshot(c.Context())
 		c.must(err)
 	})
