@@ -17,6 +17,8 @@ import (
 const (
 	usualSync = 2 * time.Millisecond
 	slowSync  = 40 * time.Millisecond
+	// settlingTime is how long callers write on a leader with slow syncs before the measurement.
+	settlingTime = 5 * time.Second
 )
 
 var (
@@ -24,7 +26,7 @@ var (
 	writeLatency = benchreport.Figure{Key: "write_mean_ms", Name: "mean latency of writes", Unit: "ms"}
 	leaderSync   = benchreport.Figure{Key: "leader_sync_ms", Name: "delay of the leader's syncs", Unit: "ms"}
 
-	delayedCallers = benchreport.Section{ID: "sync", Title: "Callers inside the leader, with delayed syncs", Figures: []benchreport.Figure{
+	delayedCallers = benchreport.Section{ID: "sync", Title: "Callers that wait for each call, with delayed syncs", Figures: []benchreport.Figure{
 		benchreport.Throughput, benchreport.TailLatency, benchreport.CPU, leaderSync,
 	}}
 	delayedRate = benchreport.Section{ID: "sync-rate", Title: "Independent calls, with delayed syncs", Figures: []benchreport.Figure{
@@ -51,6 +53,9 @@ func syncScenarios(o *options) []scenario {
 	load := func(callers, perSecond, readPercent int) insideLoad {
 		return insideLoad{Callers: callers, PerSecond: perSecond, ReadPercent: readPercent, ValueBytes: len(loadValue), Duration: o.duration}
 	}
+	onSockets := func(clients int) func(context.Context, *cluster) (metrics, error) {
+		return func(ctx context.Context, c *cluster) (metrics, error) { return c.load(ctx, clients, write, o.duration) }
+	}
 	delayed := defaultShape(3, 1)
 	delayed.delaysSyncs = true
 	return []scenario{
@@ -60,9 +65,14 @@ func syncScenarios(o *options) []scenario {
 			syncRow("write64", usualSync, load(64, 0, 0).measure),
 			syncRow("mixed16", usualSync, load(16, 0, 90).measure),
 			syncRow("mixed64", usualSync, load(64, 0, 90).measure),
-			syncRow("leader40ms/write16", slowSync, load(16, 0, 0).measure),
+			syncRow("sockets/write4", usualSync, onSockets(4)),
+			syncRow("sockets/write64", usualSync, onSockets(64)),
+			syncRow("leader40ms/write16", slowSync, load(16, 0, 0).measureAfterSettling), // last, because the leader may change
 		}},
-		{delayed, delayedRate, []row{syncRow("rate/mixed5000", usualSync, load(0, 5000, 90).measure)}},
+		{delayed, delayedRate, []row{
+			syncRow("rate/write5000", usualSync, load(0, 5000, 0).measure),
+			syncRow("rate/mixed5000", usualSync, load(0, 5000, 90).measure),
+		}},
 		{delayed, delayedFollower, []row{syncRow("follower/read16", usualSync, func(ctx context.Context, c *cluster) (metrics, error) {
 			return c.readOnFollower(ctx, load(16, 0, 100), load(0, 1000, 0))
 		})}},
@@ -87,7 +97,8 @@ func syncRow(name string, leaderDelay time.Duration, measure func(context.Contex
 		if err != nil {
 			return nil, err
 		}
-		if after, err := c.leaders(ctx); err != nil || after[0] != leader {
+		mustStay := leaderDelay == usualSync
+		if after, err := c.leaders(ctx); err != nil || (mustStay && after[0] != leader) {
 			return nil, errors.Join(errors.New("the leader has changed during the row"), err)
 		}
 		if err := c.checkDelays(ctx, result[fastestWriteKey]); err != nil {
@@ -96,6 +107,20 @@ func syncRow(name string, leaderDelay time.Duration, measure func(context.Contex
 		result[leaderSync.Key] = float64(leader.syncs.total.Load()) / float64(leader.syncs.count.Load()) / 1e6
 		return result, nil
 	}}
+}
+
+// measureAfterSettling first runs the load on each server that leads, so that a library can move its leadership.
+func (l insideLoad) measureAfterSettling(ctx context.Context, c *cluster) (metrics, error) {
+	slice := l
+	slice.Duration = settlingTime / 10
+	for end := time.Now().Add(settlingTime); time.Now().Before(end); {
+		leaders, err := c.leaders(ctx)
+		if err != nil {
+			return nil, err
+		}
+		_, _ = slice.run(leaders[0]) // it fails while the leadership moves; the measurement reports a lasting failure
+	}
+	return l.measure(ctx, c)
 }
 
 // checkDelays detects a library that does not sync, or syncs in a way that is not delayed.
