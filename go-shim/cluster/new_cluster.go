@@ -153,9 +153,5 @@ func obstacleOf(peer status) string {
 
 // adviseOnRival says how to choose between this server's directory and that of a running peer.
 func adviseOnRival(peer status) string {
-	advice := "Rescue it while it runs. Then stop both, and " + compareFirst
-	if peer.Last == nil {
-		return advice
-	}
-	return fmt.Sprintf("It has last %v, and may have later writes. %s", peer.Last, advice)
+	return fmt.Sprintf("It has last %v, and may have later writes. Rescue it while it runs. Then stop both, and %s", peer.Last, compareFirst)
 }

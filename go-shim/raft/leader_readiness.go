@@ -35,10 +35,20 @@ type voterReport struct {
 func (r *replica) reportReadiness(reply *forward.Message) {
 	r.refresh()
 	// A successor must also have stored what it has applied, or its election waits for that Save.
-	reply.Applied, reply.HasApplied, reply.Text = min(r.applier.applied, r.state.StableIndex), true, r.obstacle()
-	reply.DeclinesOffer = reply.Text == "" && r.declinesOffer()
-	if reply.DeclinesOffer && r.avoidsLeadership {
-		reply.Text = busyObstacle // together with DeclinesOffer, this encodes AvoidLeadership
+	reply.Applied = min(r.applier.applied, r.state.StableIndex)
+	reply.Text, reply.DeclinesOffer = encodeReadiness(r.obstacle(), r.avoidsLeadership, r.declinesOffer())
+}
+
+// encodeReadiness returns the two fields of the reply. The protocol has no field for Config.AvoidLeadership, so that is
+// sent as a pair which has no other meaning: a busy server that declines.
+func encodeReadiness(obstacle string, avoidsLeadership, declinesOffer bool) (text string, declines bool) {
+	switch {
+	case obstacle != "":
+		return obstacle, false
+	case avoidsLeadership:
+		return busyObstacle, true
+	default:
+		return "", declinesOffer
 	}
 }
 

@@ -68,8 +68,7 @@ type Message struct {
 	Text    string   // after a hello or commands, why the receiver could not serve as leader
 
 	// Applied is the receiver's applied index, in the reply to a hello.
-	Applied    uint64
-	HasApplied bool
+	Applied uint64
 	// IsStalled is true, in the reply to a hello, if the receiver leads and cannot commit.
 	IsStalled bool
 	// DeclinesOffer is true, in the reply to a hello, if the receiver has no obstacle, but a leader that can
@@ -77,7 +76,7 @@ type Message struct {
 	DeclinesOffer bool
 }
 
-// These are the bits of the optional byte after Applied.
+// These are the bits of the byte after Applied.
 const (
 	stalledFlag = 1 << iota
 	declinesOfferFlag
@@ -118,13 +117,7 @@ func (m *Message) Encode() []byte {
 	for _, command := range m.Commands {
 		b = wire.Append(b, command)
 	}
-	if m.HasApplied {
-		b = binary.AppendUvarint(b, m.Applied)
-	}
-	if m.HasApplied && m.flags() != 0 {
-		b = append(b, m.flags())
-	}
-	return b
+	return append(binary.AppendUvarint(b, m.Applied), m.flags())
 }
 
 // Decode reads what Encode wrote. The commands are parts of b.
@@ -144,7 +137,7 @@ func Decode(b []byte) (m Message, ok bool) {
 	for range min(commands, batchCommands) {
 		m.Commands = append(m.Commands, r.Bytes())
 	}
-	if m.HasApplied = len(r.B) > 0; m.HasApplied {
+	if len(r.B) > 0 { // a server of the previous release omits these two fields unless it needs them
 		m.Applied = r.Uvarint()
 	}
 	if len(r.B) > 0 {
