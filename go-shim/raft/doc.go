@@ -21,8 +21,8 @@
 //
 // A reply or a vote is sent only after everything that it promises is durable. A leader may send
 // entries before it has written them, but counts itself in a majority only after its own write
-// (Raft thesis, §10.2.1). The FSM gets only committed entries, each once and in order. A DurableFSM gets them
-// only when they are durable on this server too. If storage fails or an invariant of Raft is violated, the node
+// (Raft thesis, §10.2.1). The FSM gets only committed entries, each once and in order. Unless Config.VolatileFSM
+// is set, they are then durable on this server too. If storage fails or an invariant of Raft is violated, the node
 // stops permanently: Done is closed, Err returns the cause, and nothing more is sent.
 //
 // # Identity

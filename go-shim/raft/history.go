@@ -55,14 +55,15 @@ func hasCommand(storage Storage, id uint64) (bool, error) {
 	return h.hasCommand, err
 }
 
+// readHistory replays a stopped server's log through a temporary core. The stored form of an entry does not show whether
+// it is a command, a no-op or a membership change, because any of them can be stored inside the server's identity.
 func readHistory(storage Storage, info nodetypes.StorageInfo) (history, error) {
 	described := describeStorage(storage)
 	stored, err := described.loadOutline()
 	if err != nil {
 		return history{}, err
 	}
-	// Only the core can tell a command from a no-op that is stored with the identity, so it delivers the log.
-	stored.CommitIndex = info.LastIndex
+	stored.CommitIndex = info.LastIndex // so that the core delivers every entry
 	machine, err := described.inspectionCore(info.ID, &stored)
 	if err != nil {
 		return history{}, err
