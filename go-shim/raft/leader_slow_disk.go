@@ -39,8 +39,8 @@ type slowLeader struct {
 // diskComparison covers consecutive slow saves of one term.
 type diskComparison struct {
 	term        uint64
-	began       time.Duration
-	saves       int
+	lastSaveAt  time.Duration
+	length      time.Duration // to which one save adds at most its share, however long the pause before it was
 	fastestSave time.Duration
 	followers   map[uint64]storeTimes
 }
@@ -75,8 +75,10 @@ func (r *replica) compareDisks(took time.Duration, bytes int) {
 		r.beginComparison()
 		return
 	}
-	c.saves, c.fastestSave = c.saves+1, min(c.fastestSave, took)
-	if c.saves < comparisonSaves || r.timer.elapsed-c.began < comparisonTime {
+	c.fastestSave = min(c.fastestSave, took)
+	c.length += min(r.timer.elapsed-c.lastSaveAt, comparisonTime/comparisonSaves)
+	c.lastSaveAt = r.timer.elapsed
+	if c.length < comparisonTime {
 		return
 	}
 	members, _ := r.core.Members() // the next input reports a failure
@@ -88,7 +90,7 @@ func (r *replica) compareDisks(took time.Duration, bytes int) {
 
 func (r *replica) beginComparison() {
 	r.slowLeader.comparison = diskComparison{
-		term: r.state.Term, began: r.timer.elapsed, fastestSave: math.MaxInt64, followers: map[uint64]storeTimes{},
+		term: r.state.Term, lastSaveAt: r.timer.elapsed, fastestSave: math.MaxInt64, followers: map[uint64]storeTimes{},
 	}
 }
 

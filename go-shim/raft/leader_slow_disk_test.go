@@ -196,6 +196,21 @@ func TestLeaderStaysAfterStalls(t *testing.T) {
 	}
 }
 
+func TestIdleTimeIsNoEvidenceOfASlowDisk(t *testing.T) {
+	runBurst(t, 3, fastDisk, nil, func(c *burst) {
+		c.disks[c.id].syncTime.Store(int64(slowSync))
+		c.keepsLeader(func() {
+			for range 2 {
+				for range 8 {
+					c.expectSuccess(c.propose(c.Context(), 1, 8)())
+					time.Sleep(slowSync)
+				}
+				time.Sleep(time.Minute)
+			}
+		})
+	})
+}
+
 func TestSlownessThatFollowsTheLeaderMovesItOnceInTenMinutes(t *testing.T) {
 	runHandover(t, handoverCell{syncs: syncsOf(40, 2, 2), pause: 500 * time.Millisecond}, func(c *handoverRun) {
 		for began := time.Now(); time.Since(began) < 9*time.Minute; time.Sleep(time.Second) {

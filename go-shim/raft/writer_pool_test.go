@@ -142,3 +142,14 @@ func TestEndOfTheLeadershipReleasesTheHeldWrites(t *testing.T) {
 		})
 	}
 }
+
+// The server forwards commands, but could not apply one after it has stepped down.
+func TestHeldWriteFailsIfTheLeadersSaveHangs(t *testing.T) {
+	runPool(t, true, func(c *rafttest.Cluster, leader *raft.Node) {
+		c.Stores[leader.State().ID].SetDelay(time.Hour)
+		result, began := holdOneWrite(c, leader), time.Now()
+		if err := <-result; err == nil || time.Since(began) > 5*time.Second {
+			c.Errorf("the write returns %v after %v", err, time.Since(began))
+		}
+	})
+}
