@@ -42,13 +42,14 @@ func (n *Node) deliveredIndex() uint64 {
 	return n.replica.state.DeliveredIndex
 }
 
-// reportIndex returns the applied index that the program gets, given the true one.
-func (r *replica) reportIndex(index uint64) uint64 {
-	p := &r.applier.fsm
-	isInCall := p.given.Load() > index
-	if !isInCall || !p.hasRejected {
-		p.reported = index
+// reportedState returns the state that the program gets, and remembers its applied index.
+func (r *replica) reportedState() State {
+	p, state := &r.applier.fsm, r.publicState()
+	isInCall := p.given.Load() > state.AppliedIndex
+	if isInCall && p.hasRejected {
+		state.AppliedIndex = p.reported
 	}
+	p.reported = state.AppliedIndex
 	isKnown := len(p.uncertain) > 0 && p.uncertain[len(p.uncertain)-1] == p.reported
 	if isInCall && !isKnown && r.snapshots.files == nil {
 		if len(p.uncertain) == uncertainIndexesMax {
@@ -56,7 +57,7 @@ func (r *replica) reportIndex(index uint64) uint64 {
 		}
 		p.uncertain = append(p.uncertain, p.reported)
 	}
-	return p.reported
+	return state
 }
 
 // checkSnapshotIndex rejects an index that may not describe the state which the program has passed with it.

@@ -27,12 +27,6 @@ func (u *rescue) canServe(index uint64) bool {
 	return u != nil && u.err == nil && (u.index == 0 || u.index >= index)
 }
 
-func (n *Node) countRescuers(change int) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.replica.rescuers += change
-}
-
 // openRescue returns a rescue that includes everything that the node has applied.
 func (n *Node) openRescue(ctx context.Context) (backupSource, error) {
 	var u *rescue

@@ -119,14 +119,7 @@ func seed(config Config, storage Storage, address string, begin func() (StoredSn
 		return err
 	}
 	described := describeStorage(storage)
-	stored, err := described.loadOutline()
-	if err != nil {
-		return err
-	}
-	if stored.Term > 0 || len(stored.Entries) > 0 || stored.Snapshot.Index > 0 || len(stored.WholeState) > 0 {
-		return fmt.Errorf("%w: use a new storage", ErrNotEmpty)
-	}
-	if err := described.acquire(); err != nil {
+	if err := described.acquireEmpty("use a new storage"); err != nil {
 		return err
 	}
 	defer described.Lock.Release()

@@ -14,11 +14,8 @@ const shortageAdvice = "raise the limit of open files (ulimit -n) or close idle 
 func (n *Node) makeWaiters() {
 	r := n.replica
 	r.writer.descriptors = descriptors.NewWaiter(r.done)
-	r.writer.descriptors.OnWait(func() {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		r.startDiskCheck() // a leader without its log must hand over before it falls silent
-	})
+	// A leader without its log must hand over before it falls silent.
+	r.writer.descriptors.OnWait(func() { n.unlessStopped((*replica).startDiskCheck) })
 	if n.files != nil {
 		n.files.Descriptors = descriptors.NewWaiter(r.done)
 	}

@@ -1,9 +1,10 @@
 package raft
 
 import (
+	"context"
 	"log/slog"
-	"time"
 
+	"pontoon.dev/go-shim/internal/pause"
 	"pontoon.dev/go-shim/internal/space"
 	"pontoon.dev/go-shim/internal/storageinfo"
 )
@@ -176,27 +177,23 @@ func (r *replica) hasReachedTrigger() bool {
 // reclaim makes room for a snapshot file that waits for this many free bytes. That needs the log's lock. A rescue
 // must not wait as long as a hung log does, so the file then goes on without the room.
 func (n *Node) reclaim(fileWants uint64) {
-	var done chan struct{}
-	for {
+	givesUp := func() bool {
 		n.mu.Lock()
-		givesUp := n.replica.rescuers > 0 && n.replica.isDiskHung()
-		if !givesUp && done == nil {
-			done = make(chan struct{})
-			n.spawn(func() {
-				defer close(done)
-				n.sweep() // first, because the plan would take an old file for a lack of room
-				n.freeSpace(fileWants)
-			})
-		}
-		n.mu.Unlock()
-		if givesUp {
-			return
-		}
-		select {
-		case <-done:
-			return
-		case <-time.After(n.replica.electionTimeoutMin):
-		}
+		defer n.mu.Unlock()
+		return n.rescuers.Load() > 0 && n.replica.isDiskHung()
+	}
+	if givesUp() {
+		return
+	}
+	freeing, finish := context.WithCancel(context.Background())
+	n.mu.Lock()
+	n.spawn(func() {
+		defer finish()
+		n.sweep() // first, because the plan would take an old file for a lack of room
+		n.freeSpace(fileWants)
+	})
+	n.mu.Unlock()
+	for pause.For(freeing, n.replica.electionTimeoutMin) == nil && !givesUp() {
 	}
 }
 
@@ -206,7 +203,7 @@ func (n *Node) freeSpace(fileWants uint64) {
 	facts := n.measure()
 	facts.FileWants = fileWants
 	needsSweep := false
-	_ = n.locked(func(r *replica) error { // a stopped node keeps every file
+	n.unlessStopped(func(r *replica) {
 		plan := r.planSpace(facts)
 		if plan.DropsOldFiles {
 			r.abandonOldFiles()
@@ -216,7 +213,6 @@ func (n *Node) freeSpace(fileWants uint64) {
 			r.dropRedundantFile()
 		}
 		needsSweep = plan.DropsRedundantFile || !r.disk.isTidy
-		return nil
 	})
 	if needsSweep && n.files != nil {
 		n.sweep()
@@ -231,12 +227,12 @@ func (n *Node) freeLogSpace(measure func() space.Facts, fileWants, logWants uint
 	facts := measure()
 	facts.FileWants, facts.Log = fileWants, facts.Log.After(logWants)
 	var plan space.Plan
-	_ = n.locked(func(r *replica) error { plan = r.planSpace(facts); return nil }) // a stopped node discards nothing
+	n.unlessStopped(func(r *replica) { plan = r.planSpace(facts) })
 	if !plan.DropsKeptEntries {
 		return
 	}
 	freed, err := n.storage.Log.Shrink()
-	_ = n.locked(func(r *replica) error { r.noteShrink(freed, err); return nil })
+	n.unlessStopped(func(r *replica) { r.noteShrink(freed, err) })
 }
 
 func (r *replica) noteShrink(freed uint64, err error) {

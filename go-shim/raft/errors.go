@@ -135,8 +135,8 @@ func makeError(err error) error {
 
 // fatal tells the failures that end a node from refusals of one input.
 func fatal(err error) bool {
-	var status core.Status
-	if !errors.As(err, &status) {
+	status, isStatus := errors.AsType[core.Status](err)
+	if !isStatus {
 		return true
 	}
 	switch status {

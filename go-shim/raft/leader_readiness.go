@@ -74,7 +74,7 @@ func (n *Node) askVoter(ctx context.Context, id uint64) voterReport {
 	switch {
 	case errors.Is(err, errNoHello):
 		var peer core.Peer
-		_ = n.locked(func(r *replica) error { peer, _ = r.peer(id); return nil }) // a stopped node transfers nothing
+		n.unlessStopped(func(r *replica) { peer, _ = r.peer(id) })
 		return voterReport{id: id, readiness: voterIdle, applied: peer.Match}
 	case err != nil:
 		return voterReport{id: id, readiness: voterSilent}

@@ -99,16 +99,15 @@ func (r *replica) beginComparison() {
 func (n *Node) timed(to, id uint64, kind core.MessageKind) func([]byte, error) {
 	sentAt := time.Now()
 	return func(reply []byte, err error) {
-		_ = n.locked(func(r *replica) error { // a stopped node needs no result
+		n.unlessStopped(func(r *replica) {
 			before, _ := r.peer(to)
 			if !n.takeResult(to, id, kind, reply, err) || r.err != nil {
-				return nil
+				return
 			}
 			if after, _ := r.peer(to); after.Match > before.Match {
 				followers := r.slowLeader.comparison.followers
 				followers[to] = storeTimes{followers[to].count + 1, followers[to].total + time.Since(sentAt)}
 			}
-			return nil
 		})
 	}
 }

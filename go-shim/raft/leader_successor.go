@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"pontoon.dev/go-shim/internal/pause"
 )
 
 // handover is a leader's search for a successor.
@@ -132,7 +134,7 @@ func (n *Node) pollVoter(ctx context.Context, id uint64, reports chan<- voterRep
 		case <-ctx.Done():
 			return
 		}
-		if report.readiness == voterSilent || pause(ctx, wait) != nil {
+		if report.readiness == voterSilent || pause.For(ctx, wait) != nil {
 			return
 		}
 	}

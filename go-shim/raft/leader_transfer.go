@@ -8,6 +8,7 @@ import (
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/nodetypes"
+	"pontoon.dev/go-shim/internal/pause"
 )
 
 // TransferLeadership makes the voter with the given ID the leader, and waits until this server has
@@ -22,8 +23,8 @@ import (
 func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
 	committed := n.state().CommitIndex
 	isBehind := func(p Peer) bool { return p.ID == to && p.IsActive && p.MatchIndex < committed }
-	for wasFull := false; slices.ContainsFunc(n.stats().Peers, isBehind) && (wasFull || n.isFull(ctx, to)); wasFull = true {
-		if err := pause(ctx, n.replica.heartbeat); err != nil {
+	for wasFull := false; slices.ContainsFunc(n.stats((*replica).publicState).Peers, isBehind) && (wasFull || n.isFull(ctx, to)); wasFull = true {
+		if err := pause.For(ctx, n.replica.heartbeat); err != nil {
 			return fmt.Errorf("%w: %w at server %d, which must catch up first", err, errLogFull, to)
 		}
 	}

@@ -95,10 +95,10 @@ func (r *replica) checkIntake(message []byte) error {
 // askWhetherNeeded follows a deferred snapshot. A leader that waits for this server looks like an idle one from
 // here, so the server asks. The result of one call is not worth holding up all writes.
 func (n *Node) askWhetherNeeded() {
-	_ = n.locked(func(r *replica) error { // a stopped node takes no snapshot
-		members, err := r.core.Members()
+	n.unlessStopped(func(r *replica) {
+		members, _ := r.core.Members() // the next input reports a failure
 		if r.requests.isAsking || !r.isFollowing() || !slices.Contains(members.Voters, r.state.ID) {
-			return err
+			return
 		}
 		r.requests.isAsking = true
 		leader := r.state.Leader
@@ -112,7 +112,6 @@ func (n *Node) askWhetherNeeded() {
 				r.requests.neededUntil = r.timer.elapsed + evidenceTimeouts*r.electionTimeout
 			}
 		})
-		return nil
 	})
 }
 

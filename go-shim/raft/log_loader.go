@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/pause"
 )
 
 // On a storage.Group, entries leave memory once they are committed and durable. The loader reads them
@@ -55,8 +56,8 @@ func (n *Node) load(load core.Load) {
 	if isLoaded {
 		return
 	}
-	_ = n.locked(func(r *replica) error { r.failLoad(load, errors.Join(err, rejection)); return nil }) // a stopped node needs nothing
-	_ = pause(r.ctx, loadPause)
+	n.unlessStopped(func(r *replica) { r.failLoad(load, errors.Join(err, rejection)) })
+	_ = pause.For(r.ctx, loadPause)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	r.loader.isBusy = false

@@ -35,9 +35,8 @@ func (r *replica) logLater(level slog.Level, message string, args ...any) {
 
 // warn is logLater for a caller that does not hold the lock. A stopped node logs nothing.
 func (n *Node) warn(message string, args ...any) {
-	_ = n.locked(func(r *replica) error {
+	n.unlessStopped(func(r *replica) {
 		r.logLater(slog.LevelWarn, message, args...)
-		return nil
 	})
 }
 

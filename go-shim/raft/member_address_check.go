@@ -9,6 +9,7 @@ import (
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/nodetypes"
+	"pontoon.dev/go-shim/internal/pause"
 )
 
 // ErrAddress is returned by a membership change, such as AddServer, that gives a server a new
@@ -94,7 +95,7 @@ func (n *Node) checkAddress(ctx context.Context, m Member) error {
 		if (risk.isVoter || risk.isInUse || risk.isShared) && time.Since(began) >= 2*settings.electionTimeout {
 			return n.rejectAddress(m, risk, cause)
 		}
-		if err := pause(ctx, rest); err != nil {
+		if err := pause.For(ctx, rest); err != nil {
 			return unconfirmedAddress(err, m, cause)
 		}
 	}

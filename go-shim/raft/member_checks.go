@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/pause"
 )
 
 // ErrNoMajority is returned for a membership change that was rejected because the leader could not
@@ -129,7 +130,7 @@ func (n *Node) checkReplacement(ctx context.Context, old uint64, m Member, chang
 		if isFinal || err == nil {
 			return err
 		}
-		if ended := pause(ctx, changePause); ended != nil {
+		if ended := pause.For(ctx, changePause); ended != nil {
 			return fmt.Errorf("%w: %w", ended, err)
 		}
 	}

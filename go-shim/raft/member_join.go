@@ -9,6 +9,7 @@ import (
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/forward"
+	"pontoon.dev/go-shim/internal/pause"
 )
 
 // joinsMax bounds the joins that a leader tracks. Further servers repeat their request.
@@ -40,12 +41,7 @@ var joinCauses = map[int]error{0: ErrMembers, 1: ErrAddress, 2: ErrNoMajority, 4
 //   - A non-empty self.Data replaces the member's data, so leave it empty if you use SetMemberData.
 func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
 	id := n.state().ID
-	var others []Member
-	for _, m := range via {
-		if m.ID != id {
-			others = append(others, m)
-		}
-	}
+	others := slices.DeleteFunc(slices.Clone(via), func(m Member) bool { return m.ID == id })
 	switch {
 	case n.replica.isFixed:
 		return errFixed
@@ -82,7 +78,7 @@ func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
 				return err
 			}
 		}
-		if ended := pause(ctx, n.replica.heartbeat); ended != nil {
+		if ended := pause.For(ctx, n.replica.heartbeat); ended != nil {
 			return fmt.Errorf("%w: %v", ended, cause)
 		}
 	}
@@ -153,7 +149,7 @@ func (n *Node) joinThrough(ctx context.Context, self, member Member, mayRedirect
 		case reply.Status != forward.Pending:
 			return false, fmt.Errorf("server %d is not the leader, or is busy", member.ID)
 		}
-		if ended := pause(ctx, wait); ended != nil {
+		if ended := pause.For(ctx, wait); ended != nil {
 			return true, pendingError(ended, member.ID, self)
 		}
 	}

@@ -185,21 +185,19 @@ func (p *proposals) logAfter(sentTo uint64) gate.Backlog {
 
 // awaitWaitingCommands waits until the commands that are at the gate now have had their turn, or given up.
 func (n *Node) awaitWaitingCommands(ctx context.Context) error {
-	n.mu.Lock()
-	n.replica.proposals.gate.Mark()
-	n.mu.Unlock()
+	n.unlessStopped(func(r *replica) { r.proposals.gate.Mark() })
 	return n.awaitMarked(ctx)
 }
 
 // emptyGate lets all commands that wait into the log now. It precedes a requested end of the leadership, which
 // would otherwise reject commands that were proposed before it.
 func (n *Node) emptyGate(ctx context.Context) error {
-	n.mu.Lock()
-	n.replica.proposals.gate.Mark()
-	n.replica.proposals.gate.CallAll()
-	n.replica.appendQueued()
-	n.replica.schedule()
-	n.mu.Unlock()
+	n.unlessStopped(func(r *replica) {
+		r.proposals.gate.Mark()
+		r.proposals.gate.CallAll()
+		r.appendQueued()
+		r.schedule()
+	})
 	return n.awaitMarked(ctx)
 }
 

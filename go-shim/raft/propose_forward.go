@@ -10,6 +10,7 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/forward"
 	"pontoon.dev/go-shim/internal/gate"
+	"pontoon.dev/go-shim/internal/pause"
 )
 
 const (
@@ -251,7 +252,7 @@ func (n *Node) finishForwarded(batch *forward.Batch, receipt *forward.Message, e
 func (n *Node) awaitLeadersRoom(state *core.State) {
 	r := n.replica
 	for isFull := true; isFull; {
-		isFull = pause(r.ctx, r.heartbeat) == nil && !n.hasLostLeaderOf(state.Term) && n.isFull(r.ctx, state.Leader)
+		isFull = pause.For(r.ctx, r.heartbeat) == nil && !n.hasLostLeaderOf(state.Term) && n.isFull(r.ctx, state.Leader)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -244,14 +244,10 @@ func (r *replica) setReadIndex(id, index uint64) {
 
 // complete releases the reads whose index is applied.
 func (rs *reads) complete(applied uint64, next *round) {
-	left := rs.indexed[:0]
 	for _, group := range rs.indexed {
 		if group.index <= applied {
 			group.release(next)
-		} else {
-			left = append(left, group)
 		}
 	}
-	clear(rs.indexed[len(left):])
-	rs.indexed = left
+	rs.indexed = slices.DeleteFunc(rs.indexed, func(group *readGroup) bool { return group.isReleased })
 }

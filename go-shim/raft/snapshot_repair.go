@@ -85,7 +85,7 @@ func (r *replica) useOf(name string) fileUse {
 
 // verifySnapshotSoon starts a check of a file that is being read, if it needs one.
 func (n *Node) verifySnapshotSoon(name string, isResumed bool) {
-	_ = n.locked(func(r *replica) error { // a stopped node replaces nothing
+	n.unlessStopped(func(r *replica) {
 		s := &r.snapshots
 		file := snapshotFile{use: r.useOf(name), isResumed: isResumed, isCheckRunning: s.isVerifying}
 		if s.verified == name {
@@ -95,7 +95,6 @@ func (n *Node) verifySnapshotSoon(name string, isResumed bool) {
 			s.beginVerifying()
 			n.spawn(func() { n.verifySnapshot(name) })
 		}
-		return nil
 	})
 }
 

@@ -42,12 +42,11 @@ func (r *replica) protectedTransfers() (protected []*transfer) {
 // the older ones.
 func (n *Node) protectEntries() {
 	first, isShort := uint64(math.MaxUint64), false
-	_ = n.locked(func(r *replica) error { // a stopped node needs none
+	n.unlessStopped(func(r *replica) {
 		for _, t := range r.protectedTransfers() {
 			first = min(first, t.index+1)
 		}
 		isShort = r.space.log.IsShort()
-		return nil
 	})
 	if first == math.MaxUint64 {
 		return

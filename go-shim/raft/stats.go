@@ -133,28 +133,16 @@ type Peer struct {
 }
 
 // Stats returns the node's metrics.
-func (n *Node) Stats() Stats {
+func (n *Node) Stats() Stats { return n.stats((*replica).reportedState) }
+
+// stats takes the function that supplies the field State.
+func (n *Node) stats(stateOf func(*replica) State) Stats {
 	expiry, _ := n.checkCertificate()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	stats := n.collectStats(expiry)
-	stats.AppliedIndex = n.replica.reportIndex(stats.AppliedIndex)
-	return stats
-}
-
-// stats is Stats for a caller that does not pass the applied index on to the program.
-func (n *Node) stats() Stats {
-	expiry, _ := n.checkCertificate()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.collectStats(expiry)
-}
-
-// collectStats runs with mu held.
-func (n *Node) collectStats(expiry time.Time) Stats {
 	r := n.replica
 	stats := Stats{
-		State:             r.publicState(),
+		State:             stateOf(r),
 		Counters:          r.counters,
 		Proposals:         r.proposals.gate.Commands() + r.proposals.calls.Len() + len(r.proposals.queue.calls) + r.forwarding.calls.Len(),
 		Handling:          len(r.requests.waiting),

@@ -63,6 +63,18 @@ func (s *describedStorage) acquire() error {
 	return nil
 }
 
+// acquireEmpty is acquire for a storage that must never have been written. advice is the next step if it was.
+func (s *describedStorage) acquireEmpty(advice string) error {
+	stored, err := s.loadOutline()
+	if err != nil {
+		return err
+	}
+	if stored.Term > 0 || len(stored.Entries) > 0 || stored.Snapshot.Index > 0 || len(stored.WholeState) > 0 {
+		return fmt.Errorf("%w: %s", ErrNotEmpty, advice)
+	}
+	return s.acquire()
+}
+
 // finishWithStorage frees the storage's lock once the node has stopped and its last write has ended.
 func (r *replica) finishWithStorage() {
 	if r.err != nil && !r.writer.isBusy {

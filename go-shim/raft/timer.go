@@ -76,9 +76,12 @@ func (r *replica) arm() {
 	t := &r.timer
 	nextMS := min(r.nextTick(), r.round.limit.at(), r.reads.followAt(),
 		r.reads.retry.at(), r.snapshots.retry.at(), r.health.check.at(), r.health.followUp.at())
-	next := r.round.pool.deadline()
+	next := noDeadline
 	if nextMS < milliseconds(noDeadline) {
-		next = min(next, time.Duration(nextMS)*time.Millisecond)
+		next = time.Duration(nextMS) * time.Millisecond
+	}
+	if r.round.pool.hasHeld {
+		next = min(next, r.round.pool.limit)
 	}
 	if next >= t.armed || r.err != nil {
 		return

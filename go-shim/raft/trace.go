@@ -14,8 +14,7 @@ func newObserver(config *Config) *observer.Node {
 	if len(config.Voters) == 0 {
 		return observer.New(config.Trace, config.TraceGroup, config.ID, config.Trace.Number)
 	}
-	voters := slices.Clone(config.Voters)
-	slices.Sort(voters)
+	voters := slices.Sorted(slices.Values(config.Voters))
 	return observer.New(config.Trace, config.TraceGroup, config.ID, func(id uint64) int { return slices.Index(voters, id) })
 }
 

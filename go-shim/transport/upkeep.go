@@ -1,9 +1,10 @@
 package transport
 
 import (
-	"context"
 	"net"
 	"time"
+
+	"pontoon.dev/go-shim/internal/pause"
 )
 
 // An election needs the connections between followers, which carry nothing until then. This file keeps
@@ -91,19 +92,7 @@ func (t *TCP) everyRound(interval time.Duration, f func()) {
 }
 
 // pause waits, and reports whether the transport is still open.
-func (t *TCP) pause(d time.Duration) bool { return sleep(t.ctx, d) }
-
-// sleep waits, and returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
+func (t *TCP) pause(d time.Duration) bool { return pause.For(t.ctx, d) == nil }
 
 // keepConnections is one round of upkeep.
 func (t *TCP) keepConnections() {

@@ -28,17 +28,35 @@ func (d *Dir) MarkSynced() {
 	if err != nil {
 		return
 	}
-	if isMarked, _ := IsSynced(d.Path); !isMarked { // writing it again does no harm
+	if isMarked, _ := exists(d.Join(synced)); !isMarked { // writing it again does no harm
 		_ = home.Change(func() error { return os.WriteFile(d.Join(synced), nil, 0o600) })
 		d.location.noteFiles()
 	}
 }
 
-// IsPending reports whether a snapshot file in dir is marked.
-func IsPending(dir, name string) (bool, error) { return exists(filepath.Join(dir, name+pending)) }
+// Findings is what a start finds in a snapshot directory.
+type Findings struct {
+	HasFile   bool // the stored snapshot's file is there, and has its length
+	IsPending bool // that file has the mark of MarkPending
+	IsSynced  bool // the directory has the mark of MarkSynced
+}
 
-// IsSynced reports whether dir has the mark of MarkSynced.
-func IsSynced(dir string) (bool, error) { return exists(filepath.Join(dir, synced)) }
+// Examine fails if it cannot tell whether a file exists. stored is the file of the stored snapshot, or nil.
+func Examine(dir string, stored *Reference) (found Findings, err error) {
+	if found.IsSynced, err = exists(filepath.Join(dir, synced)); err != nil || stored == nil {
+		return found, err
+	}
+	path := filepath.Join(dir, stored.Name)
+	if found.IsPending, err = exists(path + pending); err != nil {
+		return found, err
+	}
+	info, err := os.Stat(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return found, nil
+	}
+	found.HasFile = err == nil && uint64(info.Size()) == stored.Size
+	return found, err
+}
 
 func exists(path string) (bool, error) {
 	_, err := os.Lstat(path)
