@@ -9,7 +9,7 @@ const resetsATimer = `package raft
 
 import "time"
 
-func restart(t *time.Timer) { t.Reset(time.Second); <-t.C }
+func wait() { t := time.NewTimer(time.Hour); t.Reset(time.Second); <-t.C }
 `
 
 func TestVerdictOnTimersNamesItsGo(t *testing.T) {
@@ -23,7 +23,7 @@ func TestVerdictOnTimersNamesItsGo(t *testing.T) {
 	for run, wantCode := range map[string]int{"StoreFirst": 0, "Store": 1} {
 		code, out, words := l.run(nil, "-impl", "own", "-run", run, "-real")
 		_, notice, _ := strings.Cut(out, "\nlabrun: this verdict holds for Go 1.27 or later")
-		namesLine := strings.Contains(notice, "/src/raft/timer.go:5 calls Timer.Reset")
+		namesLine := strings.Contains(notice, "/src/raft/timer.go:5 calls Reset")
 		if code != wantCode || !namesLine || !strings.HasSuffix(notice, "/src/raft test -run "+run+"\n") || strings.Count(out, "GOTOOLCHAIN=go1.26") != 1 {
 			t.Errorf("exit code %d\n%s%s", code, out, words)
 		}

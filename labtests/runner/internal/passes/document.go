@@ -46,7 +46,7 @@ type Document struct {
 // OldTimers says that the verdict may not hold on the course's Go, whose timers keep a tick after Reset and Stop.
 type OldTimers struct {
 	Line    string `json:"line"`            // of a call in the student's code
-	Method  string `json:"method"`          // such as Timer.Reset
+	Method  string `json:"method"`          // Reset, Stop or len
 	First   string `json:"first,omitempty"` // what the user must do before the command
 	Command string `json:"command"`         // runs the tests with the course's timers
 }

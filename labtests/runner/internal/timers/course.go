@@ -17,7 +17,8 @@ const (
 	// firstNew is the first go line that selects the new timers.
 	firstNew = "go1.23"
 	// lastOld is the newest Go that has the old timers. An earlier one may lack functions that the student calls.
-	lastOld = "go1.26.8"
+	lastOld   = "go1.26.8"
+	toolchain = "GOTOOLCHAIN=" + lastOld
 )
 
 // AreOld reports whether a checkout has the old timers on the course's Go.
@@ -62,23 +63,32 @@ func hasNewWorkspace(tree *labtree.Tree) bool {
 // goPath is needed for the GOPATH layout, and short returns the form in which to print a directory.
 func Command(tree *labtree.Tree, tests labtree.Selection, goPath string, short func(dir string) string) string {
 	settings, all := environment(tree, goPath), steps(tree, tests, short)
-	if len(all) == 1 {
-		return settings + " " + all[0]
+	command := settings + " " + all[0]
+	if len(all) > 1 {
+		command = "export " + settings + " && " + strings.Join(all, " && ")
 	}
-	return "(export " + settings + " && " + strings.Join(all, " && ") + ")"
+	switch {
+	case tree.Layout != labtree.Modules:
+		return "(" + findOldGo + " && " + command + ")"
+	case len(all) > 1:
+		return "(" + command + ")"
+	}
+	return command
 }
+
+// findOldGo downloads the old Go for a lab without modules, in which go ignores GOTOOLCHAIN. It is a command of its
+// own, because a shell ignores the failure of a substitution in the assignments before a command.
+const findOldGo = "root=$(GO111MODULE=on " + toolchain + " go -C / env GOROOT)"
 
 // environment returns the assignments that select the old Go.
 func environment(tree *labtree.Tree, goPath string) string {
-	const toolchain = "GOTOOLCHAIN=" + lastOld
 	switch {
 	case tree.Layout == labtree.Modules && hasNewWorkspace(tree):
 		return toolchain + " GOWORK=off"
 	case tree.Layout == labtree.Modules:
 		return toolchain
 	}
-	// Without modules, go ignores GOTOOLCHAIN.
-	settings := `PATH="$(GO111MODULE=on ` + toolchain + ` go -C / env GOROOT)/bin:$PATH" GO111MODULE=off`
+	settings := `PATH="$root/bin:$PATH" GO111MODULE=off`
 	if os.Getenv("GOROOT") != "" {
 		settings += " GOROOT="
 	}

@@ -3,11 +3,9 @@ package timers
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"go/types"
 	"os"
 	"path/filepath"
 	"slices"
@@ -30,13 +28,9 @@ type Code struct {
 // harnessPackages are the course's packages that students import, but do not write.
 var harnessPackages = []string{"labgob", "labrpc", "tester1", "kvtest1", "raftapi", "models", "models1", "porcupine", "linearizability"}
 
-// genericSupport are the packages that the generic functions of the standard library need for their signatures.
-var genericSupport = []string{"cmp", "iter"}
-
 type loader struct {
 	*Code
 	set      *token.FileSet
-	info     *types.Info
 	packages map[*overlay.Listed]*pkg
 }
 
@@ -45,7 +39,6 @@ type pkg struct {
 	plan       *rewrite.Files // nil if the files on disk are compiled
 	files      []*file
 	isStudents bool
-	types      *types.Package // nil until check has started
 }
 
 type file struct {
@@ -56,10 +49,7 @@ type file struct {
 }
 
 func newLoader(code *Code) *loader {
-	return &loader{Code: code, set: token.NewFileSet(), packages: map[*overlay.Listed]*pkg{}, info: &types.Info{
-		Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{},
-		Selections: map[*ast.SelectorExpr]*types.Selection{},
-	}}
+	return &loader{Code: code, set: token.NewFileSet(), packages: map[*overlay.Listed]*pkg{}}
 }
 
 // studentFiles returns the student's files of the planned packages, and of the checkout's packages that these files import.
@@ -85,7 +75,7 @@ func (l *loader) studentFiles() (files []*file) {
 			files = append(files, f)
 			for _, spec := range f.Imports {
 				path, _ := strconv.Unquote(spec.Path.Value)
-				if listed := l.resolve(p, path); listed != nil && l.isHelper(listed) {
+				if listed := l.Listed[cmp.Or(p.ImportMap[path], path)]; listed != nil && l.isHelper(listed) {
 					queue = append(queue, l.parse(listed))
 				}
 			}
@@ -118,11 +108,6 @@ func isPontoons(p *overlay.Listed) bool {
 	return workspace.IsPontoons(p.ImportPath) || slices.Contains(strings.Split(p.ImportPath, "/"), "_pontoon")
 }
 
-// resolve returns the package that an import path means in p, or nil.
-func (l *loader) resolve(p *pkg, path string) *overlay.Listed {
-	return l.Listed[cmp.Or(p.ImportMap[path], path)]
-}
-
 // parse reads a package without its tests. It leaves out a file that does not parse, which go reports.
 func (l *loader) parse(listed *overlay.Listed) *pkg {
 	if p := l.packages[listed]; p != nil {
@@ -146,45 +131,6 @@ func (l *loader) parse(listed *overlay.Listed) *pkg {
 		}
 	}
 	return p
-}
-
-// check computes a package's types from its source, because export data would need a build. It ignores errors,
-// so a standard package that is newer than labrun, or whose own imports are not read, still has its other declarations.
-func (l *loader) check(p *pkg) *types.Package {
-	if p.types != nil {
-		return p.types
-	}
-	p.types = types.NewPackage(p.ImportPath, "")
-	config := &types.Config{IgnoreFuncBodies: !p.isStudents, FakeImportC: true, Error: func(error) {}, Importer: importer{l, p}}
-	var syntax []*ast.File
-	for _, f := range p.files {
-		syntax = append(syntax, f.File)
-	}
-	var info *types.Info
-	if p.isStudents {
-		info = l.info
-	}
-	_ = types.NewChecker(config, l.set, p.types, info).Files(syntax)
-	return p.types
-}
-
-// importer imports packages into one package.
-type importer struct {
-	*loader
-	into *pkg
-}
-
-var errNotRead = errors.New("no timer of the student's passes through this package")
-
-func (i importer) Import(path string) (*types.Package, error) {
-	listed := i.resolve(i.into, path)
-	switch {
-	case path == "unsafe":
-		return types.Unsafe, nil
-	case listed == nil, isPontoons(listed), i.into.Standard && !slices.Contains(genericSupport, path):
-		return nil, errNotRead
-	}
-	return i.check(i.parse(listed)), nil
 }
 
 // origin returns where the student has written the code at a position. It reports false for code that labrun has generated.

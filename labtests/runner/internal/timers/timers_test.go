@@ -3,6 +3,7 @@ package timers
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -57,7 +58,7 @@ func codeOf(t *testing.T, tree *labtree.Tree, impl string, keep ...string) *Code
 	return &Code{Tree: tree, Planned: o.TestedAndBelow(), Listed: o.Listed}
 }
 
-// describe returns a call in a form such as "clock.go:3 Timer.Reset", or "" for nil.
+// describe returns a call in a form such as "clock.go:3 Reset", or "" for nil.
 func describe(call *Call) string {
 	if call == nil {
 		return ""
@@ -65,46 +66,38 @@ func describe(call *Call) string {
 	return fmt.Sprintf("%s:%d %s", filepath.Base(call.File), call.Line, call.Method)
 }
 
-// header is the first line of each case of TestFindsExactlyTheTimersWithAChannel.
-const header = `package raft; import ("bytes"; "sync"; "sync/atomic"; "time"; clock "time"); `
+// header is the first line of each case of TestFindsCodeThatMakesAndUsesATimer.
+const header = `package raft; import ("bytes"; "time"; clock "time"); `
 
-func TestFindsExactlyTheTimersWithAChannel(t *testing.T) {
+func TestFindsCodeThatMakesAndUsesATimer(t *testing.T) {
 	tree := labOf(t, 2023, map[string]string{"raft/mine.go": header})
 	code := codeOf(t, tree, replace.Own)
 	const waits = "func wait() { <-time.NewTimer(1).C }; "
-	for source, want := range map[string]string{
-		"func f() { t := time.NewTimer(1); t.Reset(2) }":                                                                           "1 Timer.Reset",
-		"func f() { t := clock.NewTicker(1); defer t.Stop() }":                                                                     "1 Ticker.Stop",
-		waits + "type s struct{ all []*time.Timer }; func (x s) f() { x.all[0].Reset(1) }":                                         "1 Timer.Reset",
-		waits + "type a struct{ *time.Timer }; type b struct{ a }; func f(x *b) { x.Stop() }":                                      "1 Timer.Stop",
-		waits + "func f(p *atomic.Pointer[time.Timer]) { p.Load().Reset(1) }":                                                      "1 Timer.Reset",
-		waits + "func f(p *sync.Pool) { p.Get().(*time.Timer).Stop() }":                                                            "1 Timer.Stop",
-		waits + "var restart = (*time.Timer).Reset":                                                                                "1 Timer.Reset",
-		"func f(s interface{ Stop() }) { s.Stop() }; func g() { f(time.NewTicker(1)) }":                                            "1 Ticker.Stop",
-		"func f[T interface{ Stop() bool }](s T) { s.Stop() }; func g() { f(time.NewTimer(1)) }":                                   "1 Timer.Stop",
-		"func f() { t := time.AfterFunc(1, f); t = time.NewTimer(1); t.Stop() }":                                                   "1 Timer.Stop",
-		"func f(t *time.Ticker) { defer t.Stop()\nt.Stop()\nt.Reset(1)\nt.Reset(2) }":                                              "3 Ticker.Reset",
-		waits + "func f(set func(**time.Timer)) { t := time.AfterFunc(1, nil); set(&t); t.Stop() }":                                "1 Timer.Stop",
-		waits + "type s struct{ t *time.Timer }; var x = s{time.NewTimer(1)}\nfunc f() { x.t.Stop(); x.t = time.AfterFunc(1, f) }": "2 Timer.Stop",
-		"func f(t *time.Ticker) { defer t.Stop()\nt.Stop() }":                                                                      "2 Ticker.Stop",
-		waits + "func f(b *bytes.Buffer) { b.Reset() }":                                                                            "",
-		waits + "type Timer struct{}; func (Timer) Stop() {}; func f(t Timer) { t.Stop() }":                                        "",
-		waits + "type a struct{ *time.Timer }; func (a) Stop() {}; func f(x a) { x.Stop() }":                                       "",
-		waits + "func f(s interface{ Stop(); Kill() }) { s.Stop() }; var t = time.NewTicker(1)":                                    "",
-		"func f(t *time.Timer) { t.Reset(1) }; func g() { f(time.AfterFunc(1, g)) }":                                               "",
-		waits + "type s struct{ t *time.Timer }; func f() { s{t: time.AfterFunc(1, f)}.t.Stop() }":                                 "",
-		waits + "func f() { m := map[int]*time.Timer{}; m[0] = time.AfterFunc(1, f); m[0].Stop() }":                                "",
+	for _, c := range []struct{ source, want string }{
+		{"func f() { t := time.NewTimer(1); t.Reset(2) }", "1 Reset"},
+		{"func f() { t := clock.NewTicker(1); defer t.Stop() }", "1 Stop"},
+		{"func f() { t := time.NewTimer(1)\nif len(t.C) > 0 { <-t.C } }", "2 len"},
+		{waits + "type s struct{ all []*time.Timer }; func (x s) f() int { return len((x.all[0].C)) }", "1 len"},
+		{waits + "type a struct{ *time.Timer }; type b struct{ a }; func f(x *b) { x.Stop() }", "1 Stop"},
+		{waits + "var restart = (*time.Timer).Reset", "1 Reset"},
+		{"func f(s interface{ Stop() }) { s.Stop() }; func g() { f(time.NewTicker(1)) }", "1 Stop"},
+		{waits + "func f(t *time.Ticker) { defer t.Stop()\nt.Stop()\nt.Reset(1)\nt.Reset(2) }", "3 Reset"},
+		{waits + "func f(t *time.Ticker) { defer t.Stop()\nt.Stop() }", "2 Stop"},
+		{waits + "func f(b *bytes.Buffer, t *time.Timer) { b.Reset(); <-t.C\nt.Stop() }", "2 Stop"},
+		{waits + "func f(log []int) int { return len(log) }", ""},
+		{"func f(b *bytes.Buffer) { b.Reset(); <-time.After(1) }", ""},
+		{"func f(t *time.Timer) { t.Reset(1) }; func g() { f(time.AfterFunc(1, g)) }", ""},
 	} {
-		write(t, filepath.Join(tree.Raft, "mine.go"), header+source)
-		if got := strings.TrimPrefix(describe(Find(code)), "mine.go:"); got != want {
-			t.Errorf("%s: got %q, want %q", source, got, want)
+		write(t, filepath.Join(tree.Raft, "mine.go"), header+c.source)
+		if got := strings.TrimPrefix(describe(Find(code)), "mine.go:"); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.source, got, c.want)
 		}
 	}
 }
 
 // stops returns a file of a package that stops a ticker in its second line.
 func stops(pkg string) string {
-	return "package " + pkg + "; import . \"time\"\nfunc Halt(t *Ticker) { t.Stop() }\n"
+	return "package " + pkg + "; import . \"time\"\nfunc Halt() { NewTicker(1).Stop() }\n"
 }
 
 func TestSearchesTheStudentsHelpersAndNotTheHarness(t *testing.T) {
@@ -115,7 +108,7 @@ func TestSearchesTheStudentsHelpersAndNotTheHarness(t *testing.T) {
 			"util/clock.go": stops("util"),
 		})
 		code := codeOf(t, tree, replace.Own)
-		if got := describe(Find(code)); got != "clock.go:2 Ticker.Stop" {
+		if got := describe(Find(code)); got != "clock.go:2 Stop" {
 			t.Errorf("%d: got %q", year, got)
 		}
 		write(t, filepath.Join(tree.Src, "util/clock.go"), "package util")
@@ -126,9 +119,9 @@ func TestSearchesTheStudentsHelpersAndNotTheHarness(t *testing.T) {
 }
 
 func TestSearchesOnlyTheCodeThatRunsOnAnotherRaft(t *testing.T) {
-	for use, want := range map[string]string{"raft.ApplyMsg{}": "", "raft.Halt": "halt.go:2 Ticker.Stop"} {
+	for use, want := range map[string]string{"raft.ApplyMsg{}": "", "raft.Halt": "halt.go:2 Stop"} {
 		tree := labOf(t, 2023, map[string]string{
-			"raft/halt.go":   strings.NewReplacer(`. "time"`, `"time"`, "*Ticker", "*time.Ticker").Replace(stops("raft")),
+			"raft/halt.go":   strings.NewReplacer(`. "time"`, `"time"`, "NewTicker", "time.NewTicker").Replace(stops("raft")),
 			"kvraft/mine.go": `package kvraft; import "6.5840/raft"; var _ = ` + use,
 		})
 		if got := describe(Find(codeOf(t, must(tree.For("kvraft"))[0], replace.Pontoon, "kvraft"))); got != want {
@@ -153,14 +146,14 @@ func TestGoModSelectsTheTimers(t *testing.T) {
 
 func TestCommandFitsTheYear(t *testing.T) {
 	t.Setenv("GOROOT", "")
-	const withoutModules = `PATH="$(GO111MODULE=on GOTOOLCHAIN=go1.26.8 go -C / env GOROOT)/bin:$PATH" GO111MODULE=off `
+	const withoutModules = `(root=$(GO111MODULE=on GOTOOLCHAIN=go1.26.8 go -C / env GOROOT) && PATH="$root/bin:$PATH" GO111MODULE=off `
 	for _, c := range []struct {
 		year  int
 		files map[string]string
 		want  string
 	}{
-		{2018, nil, withoutModules + "GOPATH='/my labs' go -C raft test -run 'A$'"},
-		{2020, nil, withoutModules + "go -C raft test -run 'A$'"},
+		{2018, nil, withoutModules + "GOPATH='/my labs' go -C raft test -run 'A$')"},
+		{2020, nil, withoutModules + "go -C raft test -run 'A$')"},
 		{2023, nil, "GOTOOLCHAIN=go1.26.8 go -C raft test -run 'A$'"},
 		{2023, map[string]string{"go.work": "go 1.27\nuse .\n"}, "GOTOOLCHAIN=go1.26.8 GOWORK=off go -C raft test -run 'A$'"},
 		{2026, nil, "(export GOTOOLCHAIN=go1.26.8 && go -C main build raft1d.go && go -C raft1 test -run 'A$')"},
@@ -168,6 +161,32 @@ func TestCommandFitsTheYear(t *testing.T) {
 		tests := labtree.Selection{Names: []string{"TestA"}, Pattern: "A$"}
 		if got := Command(labOf(t, c.year, c.files), tests, "/my labs", filepath.Base); got != c.want {
 			t.Errorf("%d: got %s, want %s", c.year, got, c.want)
+		}
+	}
+}
+
+// The go of this test fails if it is asked for the old Go, as it does offline, and passes otherwise.
+func TestCommandFailsWithoutTheCoursesGo(t *testing.T) {
+	bin := t.TempDir()
+	const script = "#!/bin/sh\nif [ $GOTOOLCHAIN != local ] && [ $GO111MODULE != off ]; then echo no download >&2; exit 1; fi\n"
+	if err := os.WriteFile(filepath.Join(bin, "go"), []byte(script), 0o777); err != nil {
+		t.Fatal(err)
+	}
+	mapReduce := labOf(t, 2018, map[string]string{
+		"mapreduce/master.go":    "package mapreduce",
+		"mapreduce/test_test.go": `package mapreduce; import "testing"; func TestA(t *testing.T) {}`,
+		"main/test-wc.sh":        "go run wc.go",
+	})
+	oneTest := labtree.Selection{Names: []string{"TestA"}}
+	for tree, tests := range map[*labtree.Tree]labtree.Selection{
+		labOf(t, 2018, nil): oneTest, labOf(t, 2020, nil): oneTest, labOf(t, 2023, nil): oneTest, labOf(t, 2026, nil): oneTest,
+		must(mapReduce.For("mapreduce"))[0]: {Names: []string{"TestA", "wc"}},
+	} {
+		command := Command(tree, tests, "/labs", filepath.Clean)
+		cmd := exec.Command("sh", "-c", command)
+		cmd.Env = []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "GOTOOLCHAIN=local", "GO111MODULE=on"}
+		if out, err := cmd.CombinedOutput(); err == nil || string(out) != "no download\n" {
+			t.Errorf("%s: %v\n%s", command, err, out)
 		}
 	}
 }

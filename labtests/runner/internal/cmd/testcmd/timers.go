@@ -78,12 +78,12 @@ func PrintTimerNotices(w io.Writer, notices ...*passes.OldTimers) {
 		return
 	}
 	first := notices[0]
-	fmt.Fprintf(w, "labrun: this verdict holds for Go 1.27 or later: %s calls %s, and on the course's Go\n", first.Line, first.Method)
+	fmt.Fprintf(w, "labrun: this verdict holds for Go 1.27 or later: your code makes a timer, and %s calls %s.\n", first.Line, first.Method)
 	step := ""
 	if first.First != "" {
 		step = first.First + ", and then "
 	}
-	fmt.Fprintf(w, "labrun: a timer's channel can keep an earlier tick after that. To test with the course's timers, %srun:\n", step)
+	fmt.Fprintf(w, "labrun: On the course's Go, a timer's channel can keep an earlier tick. To test with those timers, %srun:\n", step)
 	for _, notice := range notices {
 		fmt.Fprintln(w, "    "+notice.Command)
 	}
