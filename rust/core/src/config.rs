@@ -9,7 +9,8 @@ use crate::membership::SERVERS_MAX;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Profile {
     /// Basic Raft, for the tests of MIT's 6.824 labs. Every log entry is a command: a new leader
-    /// appends no no-op entry, and the membership is fixed.
+    /// appends no no-op entry, and the membership is fixed. A leader accepts commands until it
+    /// learns of a higher term.
     Lab,
     /// For services. A new leader appends a no-op entry, so that entries of older terms commit
     /// without waiting for a command (§8). The membership can change (§6), elections use PreVote

@@ -61,32 +61,44 @@ fn others_refuse_commands_and_name_the_leader() {
     assert_eq!(server.raft.status().last_index, 0);
 }
 
-/// A leader that is cut off goes on leading, as it cannot know; but it takes no
-/// commands that would wait in its log in vain. Thesis §6.2
+/// "If command received from client: append entry to local log". Figure 2, Leaders
 #[test]
-fn a_leader_that_hears_no_majority_refuses_commands() {
+fn rule_122_an_isolated_leader_accepts_commands_in_the_labs() {
     let mut server = server().lead();
-    server.waits(299).proposes("a");
-    server.waits(1);
-    let refusal = server.raft.propose(server.now_ms, "b".into());
-    assert_eq!(refusal, Err(NotLeader { leader: None }));
-    assert_eq!((server.role(), server.raft.status().last_index), (Role::Leader, 1));
-    server.is_acked_by(3);
-    assert_eq!(server.proposes("b").index, 2, "one of two others is enough");
+    for index in 1..=20 {
+        assert_eq!(server.waits(500).proposes("a").index, index);
+    }
+    server.follows(2);
+    let rejection = server.raft.propose(server.now_ms, "b".into());
+    assert_eq!(rejection, Err(NotLeader { leader: Some(2) }));
 }
 
-/// A leader whose host stood still has not asked anybody: that it heard nothing
-/// says nothing, until it has been awake for as long. Thesis §6.2
+/// A service's leader steps down at its next heartbeat. Until then, it rejects commands that
+/// would wait in its log in vain. Thesis §6.2
+#[test]
+fn a_leader_without_a_majority_rejects_commands_in_a_service() {
+    let mut server = server().service().lead();
+    server.waits(599).proposes("a");
+    server.now_ms += 1;
+    let rejection = server.raft.propose(server.now_ms, "b".into());
+    assert_eq!(rejection, Err(NotLeader { leader: None }));
+    assert_eq!((server.role(), server.raft.status().last_index), (Role::Leader, 2));
+    server.is_acked_by(3);
+    assert_eq!(server.proposes("b").index, 3, "one of two others is enough");
+}
+
+/// A leader whose host was paused has sent no requests, so the followers get a new timeout in
+/// which to reply. Thesis §6.2
 #[test]
 fn a_leader_takes_commands_after_a_pause_of_its_host() {
-    let mut server = server().lead();
+    let mut server = server().service().lead();
     server.now_ms += 1000;
     server.raft.tick(server.now_ms);
     server.proposes("a");
     server.waits(299).proposes("b");
-    server.waits(1);
-    let refusal = server.raft.propose(server.now_ms, "c".into());
-    assert_eq!(refusal, Err(NotLeader { leader: None }));
+    server.now_ms += 1;
+    let rejection = server.raft.propose(server.now_ms, "c".into());
+    assert_eq!(rejection, Err(NotLeader { leader: None }));
 }
 
 /// "If last log index ≥ nextIndex for a follower: send AppendEntries RPC with

@@ -18,7 +18,7 @@ use pontoon_core::{Bytes, Index, Label, Message, NodeId, Outgoing, Profile, Prop
 use crate::dice::mix;
 use crate::invariant::election_timer::Kind;
 use crate::invariant::votes::Expected;
-use crate::invariant::{Checked, OpenRequest, Oracle, Violation, liveness, name, transfer};
+use crate::invariant::{Checked, OpenRequest, Oracle, Violation, liveness, name, profile, transfer};
 use crate::queue::Queue;
 use crate::scenario::{Happening, Scenario};
 use crate::trace::Trace;
@@ -289,6 +289,9 @@ impl Cluster {
         if let Ok(proposal) = &result {
             self.trace.note(proposal.index);
             self.check(transfer::check_proposed(at, transferee));
+        } else {
+            let server = &self.servers[at];
+            self.check(profile::check_rejected(at, server.watch.profile, server.status.role));
         }
         self.loop_round(scenario, at);
         result.map_err(|refused| refused.leader)

@@ -17,7 +17,7 @@ mod messages;
 mod monotonic;
 mod one_reply;
 mod oracle;
-mod profile;
+pub(crate) mod profile;
 pub(crate) mod reads;
 pub(crate) mod seats;
 mod shadow;

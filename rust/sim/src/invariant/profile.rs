@@ -1,7 +1,8 @@
 //! What takes an index: in the lab profile nothing but commands; in the
 //! service profile each leader's first entry is a no-op, and no other is (§8).
+//! In the lab profile, a leader also accepts every command (Figure 2).
 
-use pontoon_core::{Entry, Payload, Profile, Term};
+use pontoon_core::{Entry, Payload, Profile, Role, Term};
 
 use super::{Checked, Property, name};
 
@@ -9,6 +10,18 @@ const PROPERTY: Property = Property {
     name: "no-op entries",
     section: "§8",
 };
+
+const PROPOSALS: Property = Property {
+    name: "a leader accepts commands",
+    section: "Figure 2",
+};
+
+/// A server has rejected a command (rule 122).
+pub(crate) fn check_rejected(server: usize, profile: Profile, role: Role) -> Checked {
+    PROPOSALS.require(profile == Profile::Service || role != Role::Leader, || {
+        format!("{} leads in the lab profile, but rejects a command", name(server))
+    })
+}
 
 /// `entry` stands behind one of term `before`.
 #[inline]

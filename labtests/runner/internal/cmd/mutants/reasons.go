@@ -38,6 +38,7 @@ var reasons = map[string]map[string]string{"lab": {
 	"discard-matching-log":        "the leader sends the discarded entries again: " + slowOnly,
 	"heartbeat-aborts-transfer":   "a snapshot of the tests is one message, and there is no transfer to abort",
 	"only-latest-answer":          "a round trip of the tests is far shorter than a heartbeat interval: the latest reply is the only one",
+	"isolated-leader-rejects":     "it shows only under a faulty service, which it lets pass",
 	"early-reply-unsynced":        noEarly,
 	"early-reply-new-term":        noEarly,
 	"early-reply-new-identity":    noEarly,

@@ -10,9 +10,15 @@ impl Raft {
     /// In the service profile, a leader without contact with a majority steps down. Followers
     /// that still receive its heartbeats can then elect another leader (rule 21).
     pub(crate) fn check_quorum(&mut self) {
-        if self.config.profile == Profile::Service && !self.has_quorum_contact() {
+        if self.has_lost_quorum() {
             self.become_follower(self.hard_state.term, None);
         }
+    }
+
+    /// Whether CheckQuorum stops this leader. It never does in the lab profile, where a leader
+    /// accepts commands until it learns of a higher term, as in the paper (rule 122).
+    pub(super) fn has_lost_quorum(&self) -> bool {
+        self.config.profile == Profile::Service && !self.has_quorum_contact()
     }
 
     /// Whether this server leads and a majority has replied recently. Otherwise it has probably
@@ -28,12 +34,9 @@ impl Raft {
         let RoleState::Leader(Leadership { followers, .. }) = &self.role else {
             return false;
         };
-        // The service profile steps down after this time. On a busy machine the minimum timeout
-        // would be too short, because followers may still be waiting for this leader.
-        let interval_ms = match self.config.profile {
-            Profile::Lab => self.config.election_timeout_ms_min,
-            Profile::Service => self.config.election_timeout_ms_max,
-        };
+        // On a busy machine the minimum timeout would be too short, because followers may still
+        // be waiting for this leader.
+        let interval_ms = self.config.election_timeout_ms_max;
         let has_replied = |follower: &Follower| follower.pace.replied_within(interval_ms, self.now_ms);
         // Every proposal calls this, and usually all followers have replied.
         self.identity_untrusted().is_empty() && followers.iter().all(has_replied)
