@@ -99,6 +99,10 @@ type Options struct {
 	// this position is printed to standard error.
 	IgnoresSnapshots string
 
+	// NeverReadsSnapshot turns on a warning in the same way, for a service that does not read the
+	// persister's snapshot. It is printed the first time that a server starts from a snapshot.
+	NeverReadsSnapshot string
+
 	// KeepSnapshot works around the lab's test harness of early 2021, which loses the persister's
 	// snapshot when a server crashes. If it is true, the server also saves the snapshot inside its
 	// Raft state, from which Make recovers it. This works only for snapshots of up to 64 bytes; if a

@@ -27,6 +27,12 @@ type delivery struct {
 }
 
 func newDelivery(o Options, codec *command.Codec, killed *killSignal) *delivery {
+	if o.NeverReadsSnapshot != "" && len(o.Persister.ReadSnapshot()) > 0 {
+		unreadSnapshotWarning.Do(func() {
+			fmt.Fprintf(os.Stderr, "    %s: the service takes snapshots only from applyCh, so a restart loses its state: "+
+				"call persister.ReadSnapshot when it starts\n", o.NeverReadsSnapshot)
+		})
+	}
 	return &delivery{
 		codec:     codec,
 		deliver:   o.Deliver,
@@ -70,7 +76,7 @@ func (d *delivery) sendSnapshot(data []byte, term, index int) {
 	}
 }
 
-var ignoredSnapshotWarning sync.Once
+var ignoredSnapshotWarning, unreadSnapshotWarning sync.Once
 
 // send delivers m, unless the server was killed. Options.Deliver cannot ensure that alone: its select
 // may choose a waiting receiver although done is closed.

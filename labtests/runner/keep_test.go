@@ -171,16 +171,17 @@ func TestRestart4B(t *testing.T) {
 }
 `
 
-// A service that does not read its persister is handed the snapshot after a restart.
-func TestKeepAServiceThatWaitsForItsSnapshot(t *testing.T) {
+// The service must read its snapshot after a restart, as on the paper's Raft.
+func TestKeepAServiceThatNeverReadsItsSnapshot(t *testing.T) {
 	t.Parallel()
-	for _, restores := range []string{"kv.restore(persister.ReadSnapshot())", "kv.restore(nil)"} {
+	for restores, wantCode := range map[string]int{"kv.restore(persister.ReadSnapshot())": 0, "kv.restore(nil)": 1} {
 		change := edited(t, "kv.restore(persister.ReadSnapshot())", restores)
 		l := newLab(t, 2024, func(dir string) error {
 			return errors.Join(change(dir), os.WriteFile(filepath.Join(dir, "src", "kvraft", "more_test.go"), []byte(restartTest), 0o666))
 		})
-		if code, out, words := l.run(nil, "-virtual", "-run", "Restart4B", "-part", "kv", "-keep", "kvraft"); code != 0 {
-			t.Errorf("exit code %d\n%s%s", code, out, words)
+		code, out, words := l.run(nil, "-virtual", "-run", "Restart4B", "-part", "kv", "-keep", "kvraft")
+		if warns := strings.Contains(out, "call persister.ReadSnapshot when it starts"); code != wantCode || warns != (code == 1) {
+			t.Errorf("%s: exit code %d\n%s%s", restores, code, out, words)
 		}
 	}
 }

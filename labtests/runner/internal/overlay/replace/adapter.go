@@ -53,10 +53,12 @@ type shape struct {
 	CloseOnKill     bool
 	PersisterCopies bool
 
-	FreeSnapshots     bool   // the lab does not say how Raft hands a snapshot to the service
-	SnapshotAsCommand bool   // in a message without CommandValid
-	SnapshotFirst     bool   // after a restart
-	IgnoresSnapshots  string // the place in the service, as package lab wants it
+	DefinesSnapshots   bool   // the lab has an interface for snapshots, and its service reads the saved one itself
+	FreeSnapshots      bool   // the lab does not say how Raft hands a snapshot to the service
+	SnapshotAsCommand  bool   // in a message without CommandValid
+	SnapshotFirst      bool   // after a restart
+	IgnoresSnapshots   string // the place in the service, as package lab wants it
+	NeverReadsSnapshot string // likewise
 }
 
 // site is what a template of a service is told: all that is known of the tree, and which
@@ -102,6 +104,7 @@ func shapeOf(tree *labtree.Tree) shape {
 		OneProcess:      !tree.Processes(),
 		PersisterCopies: tree.PersisterCopies(),
 		KeepSnapshot:    tree.LosesSnapshot, FreeSnapshots: tree.Year < 2021 && !tree.OldMessage,
+		DefinesSnapshots: tree.Year >= 2021,
 	}
 	message, raft := "CommandValid Command CommandIndex SnapshotValid Snapshot SnapshotTerm SnapshotIndex", ""
 	if tree.OldMessage {
@@ -157,9 +160,6 @@ func (r Raft) adapterOf(s shape, tree *labtree.Tree, wishes []wish) (string, err
 	}
 	if tree.WantsSnapshot && tree.OfRaft() && r.IsPontoon() {
 		s.SnapshotFirst = true
-	}
-	if s.SnapshotFirst && r.plugin != "" {
-		return "", fmt.Errorf("-keep: the service expects its saved snapshot on applyCh after a restart, which %s does not deliver: read it with persister.ReadSnapshot, as the lab asks", r.Label())
 	}
 	return execute("adapter.go.tmpl", s)
 }

@@ -114,6 +114,21 @@ func TestServicesThatIgnoreSnapshots(t *testing.T) {
 	}
 }
 
+// Since 2021 the delivery would hide a service that does not restore its state after a restart.
+func TestSavedSnapshotIsDeliveredOnlyUntil2020(t *testing.T) {
+	for year, want := range map[int]string{2020: "SnapshotFirst:", 2021: "NeverReadsSnapshot:", 2024: "NeverReadsSnapshot:"} {
+		o, err := Plan(testlab.Service(t, year, "if m.SnapshotValid { _ = m.Snapshot }"), Raft{}, []string{"kvraft"}, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, option := range []string{"SnapshotFirst:", "NeverReadsSnapshot:"} {
+			if isSet := strings.Contains(o.RaftFiles.Texts["raft.go"], option); isSet != (option == want) {
+				t.Errorf("%d: the adapter sets %s %t", year, option, isSet)
+			}
+		}
+	}
+}
+
 // Until 2020 everybody's Raft has names of its own for what is about snapshots.
 func TestSnapshotsAsTheOwnRaftHasThem(t *testing.T) {
 	for uses, granted := range map[string]string{

@@ -275,11 +275,17 @@ func (s *shape) handSnapshots(wishes []wish) {
 	if looks >= 0 && !takes && !s.FreeSnapshots {
 		s.IgnoresSnapshots = wishes[looks].at
 	}
-	s.SnapshotFirst = (takes || s.SnapshotAsCommand) && !slices.ContainsFunc(wishes, func(w wish) bool { return w.name == readSnapshot })
+	switch {
+	case slices.ContainsFunc(wishes, func(w wish) bool { return w.name == readSnapshot }):
+	case !s.DefinesSnapshots:
+		s.SnapshotFirst = takes || s.SnapshotAsCommand
+	case takes && looks >= 0:
+		s.NeverReadsSnapshot = wishes[looks].at
+	}
 }
 
-// readSnapshot is how a service gets its state back after a restart. One that does not call
-// it relies on a Raft that hands out the snapshot first.
+// readSnapshot is how a service gets its state back after a restart. Until 2020, one that does not call it may rely
+// on a Raft that delivers the snapshot first. In later labs it has a bug, which such a delivery would hide.
 const readSnapshot = "ReadSnapshot"
 
 // alwaysThere are the methods that every adapter has.
