@@ -112,7 +112,7 @@ func TestAttachedCheckout(t *testing.T) {
 	}
 
 	// labrun test says whose Raft it runs, and never passes it off as the student's.
-	if out, words := l.must("test", "3A"); !strings.Contains(out, "... Passed --") || !strings.Contains(words, "testing Pontoon (attached) in src/kvraft") {
+	if out, words := l.must("test", "3A"); !strings.Contains(out, "... Passed --") || !strings.Contains(words, "testing your kvraft on Pontoon (attached) in src/kvraft") {
 		t.Errorf("labrun test:\n%s%s", out, words)
 	}
 	for _, impl := range []string{"own", raft} {
@@ -127,6 +127,10 @@ func TestAttachedCheckout(t *testing.T) {
 		t.Errorf("go test: exit code %d\n%s", code, output)
 	}
 
+	if _, words := l.must("test", "shardctrler", "-virtual"); !strings.Contains(words, "testing Pontoon (attached) in src/shardctrler") {
+		t.Errorf("labrun test shardctrler:\n%s", words)
+	}
+
 	// The student goes on working, and git clean removes Pontoon's library.
 	err := errors.Join(put("raft.go", "// more\n")(l.dir), put("util_pontoon.go", "// mine\n")(l.dir), os.RemoveAll(filepath.Join(l.dir, "src", "_pontoon")))
 	if err != nil {
@@ -138,6 +142,14 @@ func TestAttachedCheckout(t *testing.T) {
 		t.Errorf("detach: %s", words)
 	}
 	l.checkContents(want)
+}
+
+func TestAllPassesInAnAttachedCheckout(t *testing.T) {
+	l := newLab(t, 2023, nil)
+	l.must("attach")
+	if out, _ := l.must("all"); !strings.Contains(out, "--- check: ok") || strings.Contains(out, "data races") {
+		t.Errorf("labrun all:\n%s", out)
+	}
 }
 
 func TestFailedAttachChangesNothing(t *testing.T) {

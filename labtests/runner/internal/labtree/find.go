@@ -51,6 +51,12 @@ func (t *Tree) Reread() (*Tree, error) { return find(t.opened, t.lenient) }
 // AttachedRaft is the file that labrun attach adds to package raft.
 const AttachedRaft = "raft_pontoon.go"
 
+// AttachedNotice is the file that labrun attach adds to every package that it replaces.
+const AttachedNotice = "notice_pontoon_test.go"
+
+// Replaced reports whether labrun attach has put Pontoon in place of the package to test.
+func (t *Tree) Replaced() bool { return isFile(t.file(AttachedNotice)) }
+
 func isAttached(raft string) bool { return isFile(filepath.Join(raft, AttachedRaft)) }
 
 // Is reports whether dir looks like a lab, in whatever state: it has labrpc and a

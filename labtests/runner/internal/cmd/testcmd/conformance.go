@@ -34,6 +34,9 @@ type Subject struct {
 	options *options
 }
 
+// IsLibrary reports whether the Raft is a shared library, such as one in Rust or C.
+func (subject *Subject) IsLibrary() bool { return subject.options.plugin != nil }
+
 // Open finds the checkout, and makes sure that results can be written.
 func Open(c Choice) (*Subject, error) {
 	o := &options{
