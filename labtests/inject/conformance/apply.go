@@ -8,7 +8,7 @@ import (
 )
 
 var (
-	startResults = &rig.Rule{ID: "start-results", Source: "the lab", Guide: "no-op",
+	startResults = &rig.Rule{ID: "start-results", Source: "the lab", Guide: "other-findings",
 		Text: "On the leader, Start appends the command and returns its index, counting from 1, the current term and true. On another server it appends nothing and returns false."}
 	appliesCommands = &rig.Rule{ID: "applies-commands", Source: "§5.3", Guide: "applych",
 		Text: "The leader replicates and commits each command, and every server applies the committed commands once and in order."}

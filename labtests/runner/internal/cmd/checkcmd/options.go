@@ -30,6 +30,7 @@ type options struct {
 	steps       string
 	count, jobs int
 	cpu         time.Duration // limit of each run
+	subject     []string      // the flags that choose the Raft
 	repeated    []string      // the flags that a replay needs
 }
 
@@ -78,6 +79,9 @@ func parseOptions(args []string) (*options, error) {
 		if slices.Contains([]string{"lab", "impl", "root", "cargo-feature", "timeout"}, f.Name) {
 			o.repeated = append(o.repeated, "-"+f.Name, f.Value.String())
 		}
+		if slices.Contains([]string{"lab", "impl", "root", "cargo-feature"}, f.Name) {
+			o.subject = append(o.subject, "-"+f.Name, f.Value.String())
+		}
 	})
 	if o.pattern, err = regexp.Compile(*run); err != nil {
 		return nil, fmt.Errorf("-run %q is not a regular expression: %w", *run, err)
@@ -104,6 +108,15 @@ func parseOptions(args []string) (*options, error) {
 		o.count = 1
 	}
 	return o, nil
+}
+
+// raceNotice names the command that finds data races. Go's detector does not see into a shared library.
+func (o *options) raceNotice(isLibrary bool) string {
+	const notice = "This check does not find data races."
+	if isLibrary {
+		return notice
+	}
+	return notice + " For those, run: " + testcmd.CommandLine(slices.Concat([]string{os.Args[0], "test", "raft", "-race"}, o.subject))
 }
 
 func (o *options) verbosity() verbosity {

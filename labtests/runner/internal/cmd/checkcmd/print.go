@@ -115,6 +115,9 @@ func (report *Report) printVerdict(w io.Writer) {
 		fmt.Fprintf(w, "%s\tnothing was checked\n", verdict)
 		return
 	}
+	if report.raceNotice != "" {
+		fmt.Fprintln(w, report.raceNotice)
+	}
 	found := fmt.Sprintf("%s\t%s: %s, %d advice", verdict, strings.Join(parts, " "),
 		layout.Count(len(report.Findings), "finding"), len(report.Advice))
 	if n := len(report.Unfinished) + len(report.Schedules.Unfinished); n > 0 {
@@ -123,6 +126,21 @@ func (report *Report) printVerdict(w io.Writer) {
 	if len(report.Scenarios) == 0 {
 		fmt.Fprintf(w, "%s (%.1fs)\n", found, report.Wall)
 		return
+	}
+	fmt.Fprintf(w, "%s%s (%s, %.1fs)\n", found, report.tally(), report.extent(), report.Wall)
+}
+
+// tally counts the results of the scenarios for the last line. If the check has failed although they all passed,
+// it gives the reason instead, unless that line has it already.
+func (report *Report) tally() string {
+	if !report.Passed && !report.Interrupted && report.count(passed) == len(report.Scenarios) {
+		switch {
+		case len(report.Findings) > 0:
+			return "; only the random schedules failed"
+		case len(report.Unfinished)+len(report.Schedules.Unfinished) > 0:
+			return ""
+		}
+		return "; another part could not be checked"
 	}
 	left := fmt.Sprintf("%d not reached", report.count(unreached))
 	if n := report.count(advised); n > 0 {
@@ -134,8 +152,7 @@ func (report *Report) printVerdict(w io.Writer) {
 	if n := report.count(notRun); n > 0 {
 		left += fmt.Sprintf(", %d not run", n)
 	}
-	fmt.Fprintf(w, "%s; %d of %s passed, %s (%s, %.1fs)\n", found, report.count(passed), layout.Count(len(report.Scenarios), "scenario"),
-		left, report.extent(), report.Wall)
+	return fmt.Sprintf("; %d of %s passed, %s", report.count(passed), layout.Count(len(report.Scenarios), "scenario"), left)
 }
 
 func (s ScheduleRecord) print(w io.Writer, haveFinding bool) {
