@@ -112,7 +112,8 @@ func TestAttachedCheckout(t *testing.T) {
 	}
 
 	// labrun test says whose Raft it runs, and never passes it off as the student's.
-	if out, words := l.must("test", "3A"); !strings.Contains(out, "... Passed --") || !strings.Contains(words, "testing your kvraft on Pontoon (attached) in src/kvraft") {
+	out, words := l.must("test", "3A")
+	if !strings.Contains(out, "... Passed --") || !strings.Contains(words, "testing your kvraft on Pontoon (attached) in src/kvraft") {
 		t.Errorf("labrun test:\n%s%s", out, words)
 	}
 	for _, impl := range []string{"own", raft} {
