@@ -14,7 +14,7 @@ import (
 
 // librarySources are the files and directories of a checkout from which the library is built.
 var librarySources = []string{
-	"rust/core/src", "rust/store/src", "rust/ffi/src", "rust/ffi/build.rs", "rust/ffi/process",
+	"rust/core/src", "rust/store/src", "rust/ffi/src", "rust/ffi/build.rs", "rust/process",
 	"rust/core/Cargo.toml", "rust/store/Cargo.toml", "rust/ffi/Cargo.toml", "Cargo.toml", "Cargo.lock",
 }
 
