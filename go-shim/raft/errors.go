@@ -20,8 +20,8 @@ var (
 // These errors are returned by Node's methods; test for them with errors.Is. For each error that
 // Propose can return, the comment says whether the command may still be committed and applied.
 var (
-	// ErrNotLeader: this server is not the leader, or is a leader without recent contact with a
-	// majority. The command was not appended. To find the leader, use errors.As with a
+	// ErrNotLeader: this server is not the leader, or with ProfileService is a leader without recent
+	// contact with a majority. The command was not appended. To find the leader, use errors.As with a
 	// *NotLeaderError.
 	ErrNotLeader = errors.New("raft: not the leader")
 	// ErrOverloaded is returned for a command if the commands that are accepted but not yet applied

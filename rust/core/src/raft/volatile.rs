@@ -29,7 +29,7 @@ impl Raft {
     pub(super) fn deliverable_ahead(&self, commit: Index) -> Index {
         let stable = self.log.stable();
         // The first write of a term may complete the cluster's ID, which the state machine may use.
-        let is_settled = self.is_state_durable() && self.is_of_current_term(stable);
+        let is_settled = self.may_act_during_write() && self.is_of_current_term(stable);
         if !self.is_volatile || !is_settled {
             return stable;
         }
@@ -52,7 +52,7 @@ impl Raft {
         let took_ms = self.now_ms - self.pending.taken_ms;
         // A disk may slow down at any time, so the distance is at most four times a recent write.
         let at_its_rate = (bytes as u64).saturating_mul(allowed_ms) / took_ms.max(allowed_ms / 4).max(1);
-        // A short write may be mostly its sync, and then says little against a larger distance.
+        // A short write mostly measures the sync, not the rate. So it at most halves the distance.
         let least = match took_ms <= allowed_ms {
             true => AHEAD_BYTES_MIN.max(self.ahead_bytes_max / 2),
             false => AHEAD_BYTES_MIN,
