@@ -230,7 +230,7 @@ func (p *process) disk(fault string) {
 
 func (p *process) signal(s syscall.Signal) { p.command.Process.Signal(s) }
 
-// client is a Redis client that follows MOVED.
+// client is a Redis client that follows MOVED, and reads on followers too.
 type client struct {
 	c    *cluster
 	at   string
@@ -244,12 +244,10 @@ type client struct {
 func (cl *client) do(args ...string) (reply string, sent bool, err error) {
 	for range 10 {
 		if cl.conn == nil {
-			if cl.conn, err = net.DialTimeout("tcp", cl.at, time.Second); err != nil {
-				cl.conn = nil
+			if err = cl.connect(); err != nil {
 				cl.elsewhere()
 				continue
 			}
-			cl.r = bufio.NewReader(cl.conn)
 		}
 		cl.conn.SetDeadline(time.Now().Add(3 * time.Second))
 		command := fmt.Sprintf("*%d\r\n", len(args))
@@ -266,7 +264,7 @@ func (cl *client) do(args ...string) (reply string, sent bool, err error) {
 		case strings.HasPrefix(reply, "-MOVED"):
 			cl.hangUp()
 			cl.at = strings.Fields(reply)[2]
-		case strings.HasPrefix(reply, "-CLUSTERDOWN"):
+		case strings.HasPrefix(reply, "-CLUSTERDOWN"), strings.HasPrefix(reply, "-TRYAGAIN"):
 			cl.elsewhere()
 			time.Sleep(20 * time.Millisecond)
 		case strings.HasPrefix(reply, "-"):
@@ -276,6 +274,18 @@ func (cl *client) do(args ...string) (reply string, sent bool, err error) {
 		}
 	}
 	return "", false, fmt.Errorf("no server took it")
+}
+
+func (cl *client) connect() (err error) {
+	if cl.conn, err = net.DialTimeout("tcp", cl.at, time.Second); err != nil {
+		return err
+	}
+	cl.r = bufio.NewReader(cl.conn)
+	cl.conn.SetDeadline(time.Now().Add(3 * time.Second))
+	if _, err = io.WriteString(cl.conn, pack("READONLY")); err == nil {
+		_, err = cl.read()
+	}
+	return err
 }
 
 // read reads a reply of one line, or a bulk string.

@@ -299,7 +299,7 @@ func (s *statefulSet) write() (check func()) {
 		stop()
 		for n := range s.pods {
 			s.until(fmt.Sprintf("kv-%d serves a read", n), func() bool {
-				count, err := callOnce(s.at(n, 6379), password, timeout, slices.Concat([]string{"EXISTS"}, keys)...)
+				count, err := callReadOnly(s.at(n, 6379), password, timeout, slices.Concat([]string{"EXISTS"}, keys)...)
 				if err == nil && count != fmt.Sprint(len(keys)) {
 					s.Fatalf("kv-%d has %s of %d acknowledged keys", n, count, len(keys))
 				}

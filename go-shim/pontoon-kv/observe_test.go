@@ -23,7 +23,20 @@ func (c *cluster) output(p *process) string {
 
 // query sends a command to one server, and follows no redirect.
 func (c *cluster) query(p *process, args ...string) (string, error) {
-	return callOnce(p.clients, access{}, 3*time.Second, args...)
+	return callReadOnly(p.clients, access{}, 3*time.Second, args...)
+}
+
+// callReadOnly is callOnce on a connection on which a follower serves reads.
+func callReadOnly(at string, a access, limit time.Duration, args ...string) (string, error) {
+	conn, err := dialWithin(limit, at, a)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	if _, err := conn.call(limit, "READONLY"); err != nil && !isRejection(err) { // the command may be the one that authenticates
+		return "", err
+	}
+	return conn.call(limit, args...)
 }
 
 // info has the fields of a server's INFO, or none if it does not reply.

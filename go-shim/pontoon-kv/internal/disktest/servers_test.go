@@ -129,6 +129,9 @@ func call(i int, command string, args ...any) (any, error) {
 		return nil, err
 	}
 	defer conn.Close()
+	if err := conn.Send("READONLY"); err != nil { // so that a follower serves a read from its own data
+		return nil, err
+	}
 	return conn.Do(command, args...)
 }
 
