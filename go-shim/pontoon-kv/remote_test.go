@@ -28,11 +28,14 @@ func TestFailedCommandNamesTheLikelyMistake(t *testing.T) {
 	}
 }
 
-// startImitator starts a program that passes for a server, and then sends one reply to every command.
+// startImitator starts a program that passes for a server, and then sends one reply to every other command.
 func startImitator(t *testing.T, reply string) string {
 	return startProgram(t, func(command string) (string, bool) {
-		if command == "PROBE" {
+		switch command {
+		case "PROBE":
 			return string(text("1 00000000000000ab 5").resp2()), true
+		case "READONLY":
+			return "+OK\r\n", true
 		}
 		return reply, true
 	})
@@ -62,6 +65,26 @@ func TestCommandsNeedTheirOwnReply(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(err), at) {
 			t.Errorf("%s: got %v", name, err)
 		}
+	}
+}
+
+func TestSendAsksForReadsOnAFollowerAndOutwaitsAnElection(t *testing.T) {
+	commands, replies := make(chan string, 4), make(chan string, 4)
+	for _, reply := range []string{"+OK", "-TRYAGAIN no leader is known", "-ERR a proxy rejects READONLY", ":7"} {
+		replies <- reply + "\r\n"
+	}
+	at := startProgram(t, func(command string) (string, bool) {
+		if command == "PROBE" {
+			return string(text("1 00000000000000ab 5").resp2()), true
+		}
+		commands <- command
+		return <-replies, true
+	})
+	if got, err := ask(at, access{}, "DBSIZE"); got != "7" {
+		t.Fatalf("got %q: %v", got, err)
+	}
+	if first := <-commands; first != "READONLY" {
+		t.Errorf("the first command is %s", first)
 	}
 }
 

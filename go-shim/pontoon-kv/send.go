@@ -57,7 +57,9 @@ func askInto(to io.Writer, size int64, first string, a access, args []string) er
 		} else if at != first {
 			leaderErr = nil
 		}
-		err = r.callWhileAlive(a, to, size, args)
+		if _, err = r.call(timeout, "READONLY"); err == nil || isRejection(err) { // a proxy may reject it
+			err = r.callWhileAlive(a, to, size, args)
+		}
 		r.Close()
 		words, isLate := strings.Fields(rejectionIn(err)), time.Now().After(deadline)
 		isRedirect := len(words) == 3 && words[0] == "MOVED"
@@ -68,7 +70,7 @@ func askInto(to io.Writer, size int64, first string, a access, args []string) er
 			return err
 		case isRedirect:
 			at = words[2]
-		case len(words) > 0 && words[0] == "CLUSTERDOWN":
+		case len(words) > 0 && (words[0] == "CLUSTERDOWN" || words[0] == "TRYAGAIN"):
 			at = first
 		default:
 			return err
