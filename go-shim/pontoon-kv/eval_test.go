@@ -260,7 +260,9 @@ func TestScriptThatIsNotExecutedCausesNoFallback(t *testing.T) {
 		s.fill(testMemoryLimit)
 		check(func() *session { return c.session(c.Leader()) }, "OOM")
 		follower := c.Nodes[c.Leader().State().ID%3+1]
-		check(func() *session { return c.session(follower) }, "CLUSTERDOWN") // these servers have no client addresses
+		c.Network.Isolate(follower.State().ID, true)
+		c.Until("the follower knows no leader", func() bool { return !follower.State().HasLeader })
+		check(func() *session { return c.session(follower) }, "TRYAGAIN")
 	})
 }
 

@@ -75,7 +75,7 @@ func (s *server) view(stats *raft.Stats) leaderView {
 }
 
 // master decides which member comes first in CLUSTER SLOTS. Clients give up on an empty table, so it names one even
-// without a leader. That server replies CLUSTERDOWN or MOVED to their next command.
+// without a leader. That server replies TRYAGAIN or MOVED to their next command.
 //
 // A voter without a leader names itself. A lost learner must not keep clients from a healthy cluster, so it names a
 // voter, if possible one that replies. A voter counts as down if another program or server replies at its client

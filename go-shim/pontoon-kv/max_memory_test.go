@@ -24,7 +24,6 @@ const (
 func withMemoryLimit(t *testing.T, isShared bool, test func(c simulated, s *session)) {
 	simulate(t, 0, func(c simulated) {
 		for node, s := range c.servers {
-			close(s.located)
 			if isShared || node == c.Leader() {
 				s.maxMemory = testMemoryLimit
 			}
@@ -106,9 +105,9 @@ func TestOnlyTheLeadersMemoryLimitCounts(t *testing.T) {
 				c.Fatal(err)
 			}
 			c.session(c.Leader()).expect("SET a 1", want)
-			s.expect("SET a 1", "-CLUSTERDOWN no leader is known") // in place of MOVED, as the members have no addresses
+			s.expect("SET a 1", "-MOVED")
 			if !isShared {
-				c.session(first).expect("GET a", "$1 1")
+				c.session(first).expect("READONLY", "+OK", "GET a", "$1 1")
 			}
 		})
 	}

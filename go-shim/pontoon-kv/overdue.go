@@ -32,16 +32,16 @@ func (c *connection) execute(group [][][]byte) (replies []reply, err error) {
 	if hasWrite(group) && c.server.isSettledLeader() {
 		return c.server.execute(group)
 	}
-	c.raw.markOverdueAfter(func() { replies, err = c.server.execute(group) })
+	c.raw.markOverdueAfter(readAheadDelay, func() { replies, err = c.server.execute(group) })
 	return replies, err
 }
 
-// markOverdueAfter runs a command, which must not use the connection. If that takes the whole timeout,
-// the input that arrived within pipelineGap of its start is overdue.
-func (d *duplex) markOverdueAfter(command func()) {
+// markOverdueAfter runs a command, which must not use the connection, and reads ahead after the delay. If the command
+// takes the whole timeout, the input that arrived within pipelineGap of its start is overdue.
+func (d *duplex) markOverdueAfter(delay time.Duration, command func()) {
 	began, done := time.Now(), make(chan struct{})
 	var earlyBytes int
-	reader := time.AfterFunc(readAheadDelay, func() {
+	reader := time.AfterFunc(delay, func() {
 		defer close(done)
 		earlyBytes = d.readAhead(began.Add(pipelineGap))
 	})
@@ -61,15 +61,15 @@ func (d *duplex) markOverdueAfter(command func()) {
 
 // readAhead adds input to the backlog, and returns how much of the backlog arrived before end.
 func (d *duplex) readAhead(end time.Time) (earlyBytes int) {
+	earlyBytes = d.backlog.Len()
 	for d.backlog.Len() < readAheadBytes {
-		earlyBytes = d.backlog.Len()
-		err := d.backlog.readOnce(d.Conn, bufferSize)
-		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
-			d.hasInputEnded.Store(true)
+		if err := d.backlog.readOnce(d.Conn, bufferSize); err != nil { // a later Read finds a closed connection
+			d.hasInputEnded.CompareAndSwap(false, !errors.Is(err, os.ErrDeadlineExceeded))
+			break
 		}
-		if err != nil || time.Now().After(end) { // a later Read finds a closed connection
-			return earlyBytes
+		if !time.Now().After(end) {
+			earlyBytes = d.backlog.Len()
 		}
 	}
-	return d.backlog.Len()
+	return earlyBytes
 }

@@ -76,7 +76,7 @@ func TestLaterCommandHasItsOwnTimeoutBesideIdleConnections(t *testing.T) {
 		}
 		c.Network.Isolate(follower, true)
 		time.AfterFunc(timeout+time.Second/2, func() { c.Network.Isolate(follower, false) })
-		socket, later := c.socket(c.Nodes[follower]), time.After(timeout-time.Second)
+		socket, later := c.readOnlySocket(c.Nodes[follower]), time.After(timeout-time.Second)
 		synctest.Wait()
 		go func() {
 			io.WriteString(socket, strings.Repeat(pack("EXISTS", strings.Repeat("k", 1000)), count))

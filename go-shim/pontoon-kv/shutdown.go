@@ -24,6 +24,7 @@ func (s *server) runUntilStopped() error {
 		return fmt.Errorf("server %d stopped: %w", id, node.Err())
 	case <-signaled.Done():
 		stop()
+		s.isStopping.Store(true)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gomodule/redigo/redis"
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 )
@@ -24,11 +26,23 @@ func simulate(t *testing.T, snapshotTime time.Duration, test func(c simulated)) 
 	simulateServers(t, 3, snapshotTime, test)
 }
 
+// simulatedAddress has port 0, so that no server opens a real connection to it.
+func simulatedAddress(id uint64) string { return fmt.Sprintf("server%d:0", id) }
+
 func simulateServers(t *testing.T, count int, snapshotTime time.Duration, test func(c simulated)) {
 	rafttest.Run(t, count, func(nodes *rafttest.Cluster) {
 		c := simulated{nodes, map[*raft.Node]*server{}}
+		var members []raft.Member
+		for _, id := range c.Voters {
+			members = append(members, raft.Member{ID: id, Address: address.Join(simulatedAddress(id), simulatedAddress(id))})
+		}
+		for _, store := range c.Stores {
+			if err := raft.Bootstrap(store, members...); err != nil {
+				c.Fatal(err)
+			}
+		}
 		c.New = func(config raft.Config) (*raft.Node, error) {
-			config.SnapshotDir = c.TempDir()
+			config.Voters, config.SnapshotDir = nil, c.TempDir()
 			if snapshotTime > 0 {
 				config.SnapshotBytes, config.MaxBacklogBytes = 8<<10, 64<<10
 			}
@@ -36,6 +50,7 @@ func simulateServers(t *testing.T, count int, snapshotTime time.Duration, test f
 			node, err := raft.New(config, slowSaver{db, snapshotTime}, c.Stores[config.ID], c.Network.Endpoint(config.ID))
 			if err == nil {
 				c.servers[node] = newServer(node, db, access{})
+				close(c.servers[node].located)
 			}
 			return node, err
 		}
@@ -48,11 +63,23 @@ func simulateServers(t *testing.T, count int, snapshotTime time.Duration, test f
 	})
 }
 
+// halfClosingPipe shows the client the end of the replies immediately, as TCP does.
+type halfClosingPipe struct{ net.Conn }
+
+func (p halfClosingPipe) CloseWrite() error { return p.Close() }
+
 func (c simulated) socket(node *raft.Node) net.Conn {
 	near, far := net.Pipe()
 	c.Cleanup(func() { near.Close() })
-	go c.servers[node].serve(far, nil)
+	go c.servers[node].serve(halfClosingPipe{far}, nil)
 	return near
+}
+
+// readOnlySocket is a connection on which a follower serves reads.
+func (c simulated) readOnlySocket(node *raft.Node) net.Conn {
+	s := c.session(node)
+	s.expect("READONLY", "+OK")
+	return s.Conn
 }
 
 func (c simulated) connect(node *raft.Node) redis.Conn { return redis.NewConn(c.socket(node), 0, 0) }
@@ -118,7 +145,7 @@ func TestPipelineWaitsOnceForAMajority(t *testing.T) {
 
 func (c simulated) checkPipelineTimeout(id uint64, pipeline string) {
 	c.Network.Isolate(id, true)
-	socket, began := c.socket(c.Nodes[id]), time.Now()
+	socket, began := c.readOnlySocket(c.Nodes[id]), time.Now()
 	go io.WriteString(socket, pipeline)
 	replies := bufio.NewScanner(socket)
 	for range strings.Count(pipeline, "*") {
@@ -126,11 +153,15 @@ func (c simulated) checkPipelineTimeout(id uint64, pipeline string) {
 	}
 	// A write on the leader first waits until that server steps down. No read waits behind a rejected write.
 	took, hasWrites := time.Since(began), strings.Contains(pipeline, "SET")
-	if isEarly := took < timeout && !hasWrites; isEarly || took >= 2*timeout || !strings.HasPrefix(replies.Text(), "-CLUSTERDOWN") {
+	want, least := "-CLUSTERDOWN", timeout
+	if hasWrites {
+		want, least = "-TRYAGAIN", electionWait
+	}
+	if took < least || took >= 2*timeout || !strings.HasPrefix(replies.Text(), want) {
 		c.Fatalf("the last reply is %q after %v", replies.Text(), took)
 	}
-	if hasWrites {
-		time.Sleep(timeout) // lowers the fence, in virtual time
+	if hasWrites { // that connection is stopped
+		socket = c.readOnlySocket(c.Nodes[id])
 	}
 	time.AfterFunc(time.Second, func() { c.Network.Isolate(id, false) })
 	if _, err := redis.NewConn(socket, 0, 0).Do("GET", "k"); err != nil {
@@ -143,7 +174,7 @@ func TestLongPipelineWaitsOnceAndIsNotBuffered(t *testing.T) {
 		const commands = 4000
 		id := c.Leader().State().ID%3 + 1
 		c.Network.Isolate(id, true)
-		socket, began := c.socket(c.Nodes[id]), time.Now()
+		socket, began := c.readOnlySocket(c.Nodes[id]), time.Now()
 		sent := make(chan time.Duration, 1)
 		go func() {
 			io.WriteString(socket, strings.Repeat(pack("GET", strings.Repeat("k", 1000)), commands))
@@ -173,7 +204,7 @@ func TestCommandThatArrivesLateBehindAnotherStillWaits(t *testing.T) {
 		simulate(t, 0, func(c simulated) {
 			id := c.Leader().State().ID%3 + 1
 			c.Network.Isolate(id, true)
-			socket := c.socket(c.Nodes[id])
+			socket := c.readOnlySocket(c.Nodes[id])
 			io.WriteString(socket, pack("EXISTS", "first"))
 			time.AfterFunc(delay, func() { io.WriteString(socket, pack("EXISTS", "second")) })
 			replies := bufio.NewScanner(socket)

@@ -42,22 +42,18 @@ type watchQueue struct {
 }
 
 // executeWatched executes commands unless a watched key has changed or this server no longer leads.
-func (s *server) executeWatched(group [][][]byte, w *watch) (replies []reply, ok bool, err error) {
+func (s *server) executeWatched(group [][][]byte, w *watch) ([]reply, error) {
 	s.awaitReservation(group)
 	ctx, cancel := s.progress.untilStalled()
 	defer cancel()
-	// Read lets a leader without a majority abort the transaction, instead of leaving its outcome unknown.
-	if s.checkLeader() != nil || s.node.Read(ctx) != nil {
-		return nil, false, nil
+	// The read lets a leader without a majority abort the transaction, instead of leaving its outcome unknown.
+	if err := s.readAsLeader(ctx); err != nil {
+		return nil, err
 	}
 	if err := s.checkSessions(group); err != nil {
-		return nil, false, err
+		return nil, err
 	}
-	replies, err = s.executeQueued(ctx, group, w)
-	if errors.Is(err, errWatchFailed) || errors.Is(err, raft.ErrNotLeader) {
-		return nil, false, nil
-	}
-	return replies, err == nil, err
+	return s.executeQueued(ctx, group, w)
 }
 
 // executeQueued adds a write to the queue, and waits for its result until ctx ends.

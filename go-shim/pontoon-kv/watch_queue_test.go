@@ -124,8 +124,14 @@ func TestQueuedWritesHaveTheirOwnDeadlines(t *testing.T) {
 				began := time.Now()
 				_, err := execIncrements(conn, key)
 				took, isRejected := time.Since(began), strings.HasPrefix(fmt.Sprint(err), "TRYAGAIN")
+				if key%2 == 0 {
+					isRejected = errors.Is(err, redis.ErrNil)
+				}
 				time.Sleep(timeout)
-				exists, _ := redis.Bool(conn.Do("EXISTS", key))
+				exists, readErr := redis.Bool(c.connect(leader).Do("EXISTS", key))
+				if readErr != nil {
+					c.Error(readErr)
+				}
 				if took > timeout+2*togetherPause || isRejected != (key < 4) || exists == isRejected {
 					c.Errorf("write %d: %v after %v; executed: %v", key, err, took, exists)
 				}
