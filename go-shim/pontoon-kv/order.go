@@ -17,7 +17,7 @@ import (
 const (
 	// electionWait is how long a command waits for a leader. It is below the usual timeouts of clients.
 	electionWait = 2 * time.Second
-	// stopGrace is how long a stopped connection stays open in any case, for the rest of its pipeline.
+	// stopGrace is how long a leader keeps a stopped connection open, for the rest of a pipeline that it has begun.
 	stopGrace = 100 * time.Millisecond
 )
 
@@ -132,7 +132,7 @@ func (c *connection) readUntilOutdated(b []byte) (int, error) {
 // awaitOutdated waits until the advice is out of date, or ctx ends. It reports whether the advice is out of date then.
 // Without a leader it does not wake for the expiry, so the next command fails: TRYAGAIN never makes redis-py ask another server.
 func (s *server) awaitOutdated(ctx context.Context, st *stop) bool {
-	if grace := stopGrace - time.Since(st.at); grace > 0 && wait(ctx.Done(), grace) {
+	if grace := stopGrace - time.Since(st.at); grace > 0 && s.checkLeader() == nil && wait(ctx.Done(), grace) {
 		return false
 	}
 	movedTo, expiry := st.advice.movedTo, st.at.Add(electionWait)

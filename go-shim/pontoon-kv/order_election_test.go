@@ -90,6 +90,22 @@ func TestWriteThatOutwaitsAnElectionIsNeverExecuted(t *testing.T) {
 	})
 }
 
+// A server that replays its log names no leader. go-redis has four attempts, so each must wait on a new connection.
+func TestStartingServerEndsAStoppedConnectionImmediately(t *testing.T) {
+	simulate(t, 0, func(c simulated) {
+		node := c.someFollower()
+		starting := &server{node: node, db: newDatabase(), health: node.Health}
+		near, far := net.Pipe()
+		defer near.Close()
+		go starting.serve(halfClosingPipe{far}, nil)
+		(&session{c.T, near, bufio.NewReader(near)}).expect("SET k 1", "-TRYAGAIN")
+		began := time.Now()
+		if _, err := io.ReadAll(near); err != nil || time.Since(began) > 0 {
+			c.Errorf("the connection has ended after %v: %v", time.Since(began), err)
+		}
+	})
+}
+
 func TestClientIsNotSentToALeaderThatHasJustFailed(t *testing.T) {
 	simulate(t, 0, func(c simulated) {
 		failed, node := c.Leader(), c.someFollower()

@@ -58,10 +58,10 @@ func TestContendedCountersStayExactThroughFailovers(t *testing.T) {
 		for client := range 12 {
 			clients.Go(func() {
 				random := rand.New(rand.NewPCG(uint64(client), 0))
-				conns := []redis.Conn{c.connect(c.Nodes[1]), c.connect(c.Nodes[2]), c.connect(c.Nodes[3])}
 				for n := 0; !isOver.Load(); n++ {
 					time.Sleep(time.Duration(random.IntN(60)) * time.Millisecond)
-					conn, key, mark := conns[random.IntN(3)], random.IntN(3), fmt.Sprint(client, "/", n)
+					conn := c.connect(c.Nodes[1+random.Uint64N(3)]) // a redirect stops a connection
+					key, mark := random.IntN(3), fmt.Sprint(client, "/", n)
 					if client == 0 {
 						conn.Do("INCR", key)
 					} else if err := c.compareAndIncrement(conn, key, mark); err == nil {
