@@ -13,7 +13,7 @@ import (
 // a call, and Node.Snapshot rejects it.
 //
 // That also rejects a program which has its index from Entry.Index, and asks for the state for another reason. So after a
-// rejection, the index that is reported during a call stays as it is, and that program's next snapshot succeeds.
+// rejection, only an index that is uncertain already is reported during a call, and that program's next snapshot succeeds.
 
 // uncertainIndexesMax bounds the memory of a node that is often asked for its state, and takes no snapshot.
 const uncertainIndexesMax = 4096
@@ -26,7 +26,6 @@ type fsmProgress struct {
 
 	uncertain      []uint64 // in ascending order, the indexes that were reported during a later call
 	forgottenUntil uint64   // the indexes up to here may have been reported in that way too
-	reported       uint64   // the latest one, at any time
 	hasRejected    bool     // since the latest snapshot
 	hasWarned      bool
 }
@@ -45,17 +44,16 @@ func (n *Node) deliveredIndex() uint64 {
 // reportedState returns the state that the program gets, and remembers its applied index.
 func (r *replica) reportedState() State {
 	p, state := &r.applier.fsm, r.publicState()
-	isInCall := p.given.Load() > state.AppliedIndex
-	if isInCall && p.hasRejected {
-		state.AppliedIndex = p.reported
-	}
-	p.reported = state.AppliedIndex
-	isKnown := len(p.uncertain) > 0 && p.uncertain[len(p.uncertain)-1] == p.reported
-	if isInCall && !isKnown && r.snapshots.files == nil {
+	isInCall, last := p.given.Load() > state.AppliedIndex, len(p.uncertain)-1
+	switch {
+	case !isInCall || r.snapshots.files != nil:
+	case p.hasRejected:
+		state.AppliedIndex = p.uncertain[last]
+	case last < 0 || p.uncertain[last] < state.AppliedIndex:
 		if len(p.uncertain) == uncertainIndexesMax {
 			p.forgottenUntil, p.uncertain = p.uncertain[0], p.uncertain[1:]
 		}
-		p.uncertain = append(p.uncertain, p.reported)
+		p.uncertain = append(p.uncertain, state.AppliedIndex)
 	}
 	return state
 }

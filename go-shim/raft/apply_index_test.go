@@ -247,3 +247,36 @@ func TestReportedIndexStaysRejectedWhileItDoesNotAdvance(t *testing.T) {
 		})
 	})
 }
+
+// Another goroutine sees each index while the FSM is idle, and again during the next call.
+func TestTimerWithItsOwnIndexSucceedsBesideAPoller(t *testing.T) {
+	rafttest.Run(t, 1, func(c *rafttest.Cluster) {
+		counter := &lockedCounter{before: 2 * time.Millisecond}
+		c.New = func(config raft.Config) (*raft.Node, error) {
+			return raft.New(config, counter, c.Stores[1], c.Network.Endpoint(1))
+		}
+		c.StartAll()
+		node := c.Leader()
+		wait := concurrently(2, func(i int) error {
+			for range 200 {
+				time.Sleep(time.Millisecond)
+				if i == 0 {
+					node.State()
+				} else if _, err := node.Propose(c.Context(), nil); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		var errs []error
+		for range 2 {
+			time.Sleep(20 * time.Millisecond)
+			index, state := counter.read(func() uint64 { return counter.index })
+			time.Sleep(10 * time.Millisecond)
+			errs = append(errs, node.Snapshot(index, state))
+		}
+		if failure := errors.Join(wait()...); failure != nil || errs[0] == nil || errs[1] != nil {
+			c.Errorf("the snapshots return %v, and the writes %v", errs, failure)
+		}
+	})
+}

@@ -148,6 +148,6 @@ func (r *replica) noteSlowHandover(to uint64) {
 	s := &r.slowLeader
 	r.counters.SlowDiskHandovers++
 	r.logLater(slog.LevelWarn, "raft: this leader's disk is slow, so it transfers leadership to a faster voter",
-		"to", to, "own_save", rounded(s.verdict.save), "voter_save", s.verdict.fastVoters[to].Round(100*time.Microsecond))
+		"to", to, "own_fastest_save", rounded(s.verdict.save), "voter_mean_save", s.verdict.fastVoters[to].Round(100*time.Microsecond))
 	s.offeredAt, s.offeredTerm, s.verdict = r.timer.elapsed, r.state.Term, diskVerdict{}
 }

@@ -143,7 +143,7 @@ func TestLeaderWithASlowDiskHandsOverToAFastVoter(t *testing.T) {
 				if !slices.Contains(test.successors, state.ID) || state.Term != term+1 || c.handovers() != 1 {
 					c.Errorf("after %d handovers, server %d leads %d terms later\n%s", c.handovers(), state.ID, state.Term-term, c.Logs())
 				}
-				if logs := c.Logs(); strings.Count(logs, "disk is slow") != 1 || !strings.Contains(logs, "own_save="+test.syncs[0].String()) {
+				if logs := c.Logs(); strings.Count(logs, "disk is slow") != 1 || !strings.Contains(logs, "own_fastest_save="+test.syncs[0].String()) {
 					c.Errorf("want one line with the leader's time:\n%s", logs)
 				}
 			})
