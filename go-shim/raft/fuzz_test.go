@@ -19,7 +19,7 @@ func FuzzDecoders(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(backup.Bytes())
-	f.Add((&forward.Message{Kind: forward.Commands, Commands: [][]byte{[]byte("a")}, Indexes: []uint64{1}, Applied: 1}).Encode())
+	f.Add((&forward.Message{Kind: forward.Commands, Commands: [][]byte{[]byte("a")}, Indexes: []uint64{1}}).Encode())
 	f.Add(addrbook.AppendData(nil, 1, "a:1", "d"))
 	f.Add((&snapdir.Reference{Name: "1.snapshot", Digest: make([]byte, 32)}).Encode())
 	f.Add((&core.Change{Steps: []core.ChangeStep{{ID: 2, Standing: core.Voter}}, Context: []byte("c")}).Encode())

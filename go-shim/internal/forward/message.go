@@ -117,7 +117,10 @@ func (m *Message) Encode() []byte {
 	for _, command := range m.Commands {
 		b = wire.Append(b, command)
 	}
-	return append(binary.AppendUvarint(b, m.Applied), m.flags())
+	if m.Kind == Reply {
+		b = append(binary.AppendUvarint(b, m.Applied), m.flags())
+	}
+	return b
 }
 
 // Decode reads what Encode wrote. The commands are parts of b.
@@ -137,10 +140,11 @@ func Decode(b []byte) (m Message, ok bool) {
 	for range min(commands, batchCommands) {
 		m.Commands = append(m.Commands, r.Bytes())
 	}
-	if len(r.B) > 0 { // a server of the previous release omits these two fields unless it needs them
+	// A server of the previous release omits the fields that its reply does not need.
+	if m.Kind == Reply && len(r.B) > 0 {
 		m.Applied = r.Uvarint()
 	}
-	if len(r.B) > 0 {
+	if m.Kind == Reply && len(r.B) > 0 {
 		m.IsStalled, m.DeclinesOffer = r.B[0]&stalledFlag != 0, r.B[0]&declinesOfferFlag != 0
 	}
 	return m, !r.Bad && max(indexes, commands) <= batchCommands
