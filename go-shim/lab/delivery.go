@@ -28,9 +28,13 @@ type delivery struct {
 
 func newDelivery(o Options, codec *command.Codec, killed *killSignal) *delivery {
 	if o.NeverReadsSnapshot != "" && len(o.Persister.ReadSnapshot()) > 0 {
+		effect := "so a restart loses its state"
+		if o.SnapshotFirst {
+			effect = "so Pontoon delivers the saved one after a restart, which your Raft may not do"
+		}
 		unreadSnapshotWarning.Do(func() {
-			fmt.Fprintf(os.Stderr, "    %s: the service takes snapshots only from applyCh, so a restart loses its state: "+
-				"call persister.ReadSnapshot when it starts\n", o.NeverReadsSnapshot)
+			fmt.Fprintf(os.Stderr, "    %s: the service takes snapshots only from applyCh, %s: "+
+				"call persister.ReadSnapshot when it starts\n", o.NeverReadsSnapshot, effect)
 		})
 	}
 	return &delivery{

@@ -115,7 +115,7 @@ func TestServicesThatIgnoreSnapshots(t *testing.T) {
 }
 
 // Since 2021 the delivery would hide a service that does not restore its state after a restart.
-func TestSavedSnapshotIsDeliveredOnlyUntil2020(t *testing.T) {
+func TestSavedSnapshotIsDeliveredUnaskedUntil2020(t *testing.T) {
 	for year, want := range map[int]string{2020: "SnapshotFirst:", 2021: "NeverReadsSnapshot:", 2024: "NeverReadsSnapshot:"} {
 		o, err := Plan(testlab.Service(t, year, "if m.SnapshotValid { _ = m.Snapshot }"), Raft{}, []string{"kvraft"}, false)
 		if err != nil {
@@ -125,6 +125,40 @@ func TestSavedSnapshotIsDeliveredOnlyUntil2020(t *testing.T) {
 			if isSet := strings.Contains(o.RaftFiles.Texts["raft.go"], option); isSet != (option == want) {
 				t.Errorf("%d: the adapter sets %s %t", year, option, isSet)
 			}
+		}
+	}
+}
+
+// A service may rely on the student's Raft, which can deliver the snapshot only if it reads it.
+func TestSavedSnapshotIsDeliveredIfTheOwnRaftReadsIt(t *testing.T) {
+	for declaration, wantDelivery := range map[string]bool{
+		"func Make(persister *Persister) { persister.ReadSnapshot() }":   true,
+		"func (rf *Raft) applier() { rf.persister.ReadSnapshot() }":      true,
+		"func (h *harness) start() { h.persister.ReadSnapshot() }":       false,
+		"func (rf *Raft) readPersist() { rf.persister.ReadRaftState() }": false,
+	} {
+		tree := testlab.Service(t, 2024, "if m.SnapshotValid { _ = m.Snapshot }")
+		testlab.Put(t, filepath.Join(tree.Raft, "raft.go"), "package raft\n\n"+declaration+"\n")
+		o, err := Plan(tree, Raft{}, []string{"kvraft"}, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		adapter := o.RaftFiles.Texts["raft.go"]
+		if strings.Contains(adapter, "SnapshotFirst:") != wantDelivery || !strings.Contains(adapter, "NeverReadsSnapshot:") {
+			t.Errorf("%s: the adapter is\n%s", declaration, adapter)
+		}
+	}
+}
+
+func TestServiceReadsItsSnapshotThroughItsOwnType(t *testing.T) {
+	for _, declaration := range []string{"interface{ ReadSnapshot() []byte }", "struct{ *raft.Persister }"} {
+		tree := testlab.Service(t, 2024, "if m.SnapshotValid { _ = m.Snapshot }; type disk "+declaration+"; var d disk; d.ReadSnapshot()")
+		o, err := Plan(tree, Raft{}, []string{"kvraft"}, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(o.RaftFiles.Texts["raft.go"], "NeverReadsSnapshot:") {
+			t.Errorf("%s: the adapter warns", declaration)
 		}
 	}
 }

@@ -18,10 +18,15 @@ type ownRaft struct {
 	methods map[string][]labtree.Variable // parameters of Raft's methods without results
 
 	declarations map[string]*ast.FuncDecl // of all its methods
+
+	readsSnapshot bool // Make or a method reads the persister's snapshot
 }
 
 func readOwnRaft(tree *labtree.Tree) ownRaft {
-	own := ownRaft{map[string]string{}, map[string]string{}, map[string][]labtree.Variable{}, map[string]*ast.FuncDecl{}}
+	own := ownRaft{
+		fields: map[string]string{}, state: map[string]string{},
+		methods: map[string][]labtree.Variable{}, declarations: map[string]*ast.FuncDecl{},
+	}
 	structs := map[string]map[string]string{"ApplyMsg": own.fields, "Raft": own.state}
 	f := &sorter{Files: &rewrite.Files{Dir: tree.Raft, Name: tree.RaftPackage()}}
 	for _, l := range f.lenders(nil) { // a method of Raft may be in a harness file too
@@ -37,6 +42,9 @@ func readOwnRaft(tree *labtree.Tree) ownRaft {
 				if rewrite.ReceiverOf(n) == "Raft" {
 					own.declarations[n.Name.Name] = n
 				}
+				if rewrite.ReceiverOf(n) == "Raft" || n.Name.Name == "Make" {
+					own.readsSnapshot = own.readsSnapshot || selects(n, readSnapshot)
+				}
 				if rewrite.ReceiverOf(n) == "Raft" && n.Type.Results == nil {
 					own.methods[n.Name.Name] = labtree.Variables(n.Type.Params)
 				}
@@ -45,6 +53,16 @@ func readOwnRaft(tree *labtree.Tree) ownRaft {
 		})
 	}
 	return own
+}
+
+// selects reports whether a function uses a field or method of that name.
+func selects(fn *ast.FuncDecl, name string) bool {
+	for n := range ast.Preorder(fn) {
+		if selector, ok := n.(*ast.SelectorExpr); ok && selector.Sel.Name == name {
+			return true
+		}
+	}
+	return false
 }
 
 // field returns the field of ApplyMsg that fits a name and its type.

@@ -126,7 +126,7 @@ func (p *parsed) wishes() []wish {
 				field: ofRaft(t, "ApplyMsg"), called: called[selector], name: selector.Sel.Name,
 				at: fmt.Sprint(file, ":", p.Set.Position(selector.Sel.Pos()).Line), commandOnly: commandOnly.contain(selector.Pos()),
 			}
-			if !w.field && !ofRaft(t, "Raft") && !p.embedsRaft(t, w.name) && (w.name != readSnapshot || p.declares(t)) {
+			if !w.field && !ofRaft(t, "Raft") && !p.embedsRaft(t, w.name) && (w.name != readSnapshot || p.implements(selector.Sel)) {
 				return true
 			}
 			if i := slices.IndexFunc(all, func(old wish) bool { return old.field == w.field && old.name == w.name }); i >= 0 {
@@ -163,6 +163,12 @@ func (p *parsed) embedsRaft(t types.Type, method string) bool {
 		}
 	}
 	return false
+}
+
+// implements reports whether the package has the body of a method.
+func (p *parsed) implements(method *ast.Ident) bool {
+	fn, ok := p.Info.Uses[method].(*types.Func)
+	return ok && fn.Pkg() == p.Pkg && !types.IsInterface(fn.Signature().Recv().Type())
 }
 
 // declares tells whether t, or what it points to, is a type of the package.
@@ -203,7 +209,7 @@ func (s *shape) grant(wishes []wish, raft Raft, own ownRaft) error {
 	if missing := s.addMembers(wishes, raft, own); missing != nil && !raft.partial {
 		return errors.New("-keep: the service uses " + strings.Join(missing, ", ") + ", which " + raft.Label() + " does not have: leave out -keep, or run it on your own Raft with -impl own")
 	}
-	s.handSnapshots(wishes)
+	s.handSnapshots(wishes, own)
 	return nil
 }
 
@@ -258,7 +264,7 @@ func (s *shape) addMembers(wishes []wish, raft Raft, own ownRaft) (missing []str
 }
 
 // handSnapshots decides how a service is handed snapshots.
-func (s *shape) handSnapshots(wishes []wish) {
+func (s *shape) handSnapshots(wishes []wish, own ownRaft) {
 	takes, looks := s.takesSnapshots(wishes), slices.IndexFunc(wishes, func(w wish) bool { return w.field })
 	if takes && !s.takesSnapshots(slices.DeleteFunc(slices.Clone(wishes), func(w wish) bool { return w.commandOnly })) {
 		// The service looks for a snapshot only in messages with CommandValid. That is
@@ -280,12 +286,13 @@ func (s *shape) handSnapshots(wishes []wish) {
 	case !s.DefinesSnapshots:
 		s.SnapshotFirst = takes || s.SnapshotAsCommand
 	case takes && looks >= 0:
-		s.NeverReadsSnapshot = wishes[looks].at
+		s.NeverReadsSnapshot, s.SnapshotFirst = wishes[looks].at, own.readsSnapshot
 	}
 }
 
-// readSnapshot is how a service gets its state back after a restart. Until 2020, one that does not call it may rely
-// on a Raft that delivers the snapshot first. In later labs it has a bug, which such a delivery would hide.
+// readSnapshot is how a service gets its state back after a restart. One that does not call it relies on a Raft that
+// delivers the snapshot first. Since 2021 the lab does not ask Raft for that, so the service has a bug unless the
+// student's Raft can deliver it.
 const readSnapshot = "ReadSnapshot"
 
 // alwaysThere are the methods that every adapter has.
