@@ -17,7 +17,7 @@ import (
 const (
 	// electionWait is how long a command waits for a leader. It is below the usual timeouts of clients.
 	electionWait = 2 * time.Second
-	// stopGrace is how long a leader keeps a stopped connection open, for the rest of a pipeline that it has begun.
+	// stopGrace is the pause after which a leader takes a pipeline that it has begun for complete.
 	stopGrace = 100 * time.Millisecond
 )
 
@@ -27,6 +27,7 @@ type stop struct {
 	cause    error
 	advice   advice // for all later commands too, because a client works on different servers concurrently
 	hasWrite bool   // among the rejected commands
+	onLeader bool   // this server led at that time
 }
 
 // setReadOnly is READONLY and READWRITE. READONLY resumes a connection on which only reads were rejected.
@@ -38,9 +39,9 @@ func (c *connection) setReadOnly(args [][]byte) reply {
 	return replyOK
 }
 
-// needsLeader is rule 1.
+// needsLeader is rule 1. A client that follows a redirect would leave its WATCH behind.
 func (c *connection) needsLeader(commands [][][]byte) bool {
-	return slices.ContainsFunc(commands, mayWrite) || (!c.isReadOnly && !c.server.isReadReplica())
+	return slices.ContainsFunc(commands, mayWrite) || (!c.isReadOnly && len(c.watch.keys) == 0 && !c.server.isReadReplica())
 }
 
 // isReadReplica is false for a demoted leader until it restarts, because clients still know it as the master.
@@ -96,7 +97,7 @@ func (c *connection) noteFailure(err error, commands ...[][]byte) advice {
 		if reason, ok := bytes.CutPrefix(a.problem.data, []byte("CLUSTERDOWN ")); ok { // redis-py would repeat the later commands first
 			a.problem = failure("TRYAGAIN %s", reason)
 		}
-		c.stop = &stop{at: time.Now(), cause: err, advice: a}
+		c.stop = &stop{at: time.Now(), cause: err, advice: a, onLeader: c.server.checkLeader() == nil}
 	}
 	c.stop.hasWrite = c.stop.hasWrite || slices.ContainsFunc(commands, mayWrite)
 	return c.stop.advice
@@ -132,7 +133,7 @@ func (c *connection) readUntilOutdated(b []byte) (int, error) {
 // awaitOutdated waits until the advice is out of date, or ctx ends. It reports whether the advice is out of date then.
 // Without a leader it does not wake for the expiry, so the next command fails: TRYAGAIN never makes redis-py ask another server.
 func (s *server) awaitOutdated(ctx context.Context, st *stop) bool {
-	if grace := stopGrace - time.Since(st.at); grace > 0 && s.checkLeader() == nil && wait(ctx.Done(), grace) {
+	if st.onLeader && time.Since(st.at) < electionWait && wait(ctx.Done(), stopGrace) {
 		return false
 	}
 	movedTo, expiry := st.advice.movedTo, st.at.Add(electionWait)

@@ -231,6 +231,56 @@ func TestWatchedTransactionIsAbortedAndNotRedirected(t *testing.T) {
 	}
 }
 
+// A client that follows a redirect, or reconnects, would run the transaction without its WATCH.
+func TestConnectionThatWatchesKeysIsNeitherRedirectedNorEnded(t *testing.T) {
+	simulate(t, 0, func(c simulated) {
+		former := c.Leader()
+		reading, stopped := c.session(former), c.pipelineClient(former)
+		reading.expect("WATCH k", "+OK")
+		stopped.lastReply("WATCH k")
+		c.makeLeader(c.someFollower())
+		c.session(c.Leader()).expect("SET k 100", "+OK")
+		reading.expect("GET k", "$3 100", "MULTI", "+OK", "SET k 101", "+QUEUED", "EXEC", "*-1", "GET k", "-MOVED")
+
+		stopped.lastReply("SET j 1")
+		c.makeLeader(former)
+		time.Sleep(2 * timeout)
+		if got := stopped.lastReply("MULTI; SET k 1; EXEC"); got != "*-1" {
+			c.Errorf("EXEC got %q", got)
+		}
+		if !stopped.isEnded() {
+			c.Error("the connection outlives its transaction")
+		}
+	})
+}
+
+// A leader's advice is out of date at once, and with TLS or a slow client no read fills the buffer.
+func TestLeaderEndsAStoppedConnectionOnlyAfterAPause(t *testing.T) {
+	const gap = stopGrace / 2
+	for sendsFor, wantEnd := range map[time.Duration]time.Duration{time.Second: time.Second + gap, timeout: electionWait + gap} {
+		simulate(t, 0, func(c simulated) {
+			leader, hung := c.Leader(), c.someFollower().State().ID
+			c.servers[leader].isStopping.Store(true) // so that the write does not wait for the transfer
+			time.Sleep(time.Second)
+			c.Network.Isolate(hung, true)
+			go leader.TransferLeadership(c.Context(), hung)
+			synctest.Wait()
+			client := c.pipelineClient(leader)
+			client.lastReply("INCR k")
+			began := time.Now()
+			for !client.isEnded() {
+				if time.Since(began) < sendsFor && !strings.HasPrefix(client.lastReply("INCR k"), "-TRYAGAIN ") {
+					c.Fatal("the write was not rejected")
+				}
+				time.Sleep(gap)
+			}
+			if took := time.Since(began); took != wantEnd {
+				c.Errorf("the client sends for %v, and the connection has ended after %v", sendsFor, took)
+			}
+		})
+	}
+}
+
 // ioredis repeats a pipeline only if its errors are equal, and redis-py keeps the order only after TRYAGAIN.
 func TestCommandsBehindARejectedWriteGetItsAdvice(t *testing.T) {
 	simulate(t, 0, func(c simulated) {
