@@ -150,6 +150,24 @@ func TestSavedSnapshotIsDeliveredIfTheOwnRaftReadsIt(t *testing.T) {
 	}
 }
 
+// The harness of shardkv measures the size of the snapshots in this way.
+func TestHarnessDoesNotReadTheSnapshotForTheService(t *testing.T) {
+	tree := testlab.Service(t, 2024, "if m.SnapshotValid { _ = m.Snapshot }")
+	harness := filepath.Join(tree.Dir, "config.go")
+	text, err := os.ReadFile(harness)
+	if err != nil {
+		t.Fatal(err)
+	}
+	testlab.Put(t, harness, string(text)+"\nfunc snapshotSize(p *raft.Persister) int { return len(p.ReadSnapshot()) }\n")
+	o, err := Plan(tree, Raft{}, []string{"kvraft"}, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(o.RaftFiles.Texts["raft.go"], "NeverReadsSnapshot:") {
+		t.Error("the adapter does not warn")
+	}
+}
+
 func TestServiceReadsItsSnapshotThroughItsOwnType(t *testing.T) {
 	for _, declaration := range []string{"interface{ ReadSnapshot() []byte }", "struct{ *raft.Persister }"} {
 		tree := testlab.Service(t, 2024, "if m.SnapshotValid { _ = m.Snapshot }; type disk "+declaration+"; var d disk; d.ReadSnapshot()")

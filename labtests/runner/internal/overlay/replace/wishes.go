@@ -126,7 +126,8 @@ func (p *parsed) wishes() []wish {
 				field: ofRaft(t, "ApplyMsg"), called: called[selector], name: selector.Sel.Name,
 				at: fmt.Sprint(file, ":", p.Set.Position(selector.Sel.Pos()).Line), commandOnly: commandOnly.contain(selector.Pos()),
 			}
-			if !w.field && !ofRaft(t, "Raft") && !p.embedsRaft(t, w.name) && (w.name != readSnapshot || p.implements(selector.Sel)) {
+			readsSnapshot := w.name == readSnapshot && !p.implements(selector.Sel) && !p.IsHarness(file)
+			if !w.field && !ofRaft(t, "Raft") && !p.embedsRaft(t, w.name) && !readsSnapshot {
 				return true
 			}
 			if i := slices.IndexFunc(all, func(old wish) bool { return old.field == w.field && old.name == w.name }); i >= 0 {
