@@ -133,7 +133,7 @@ func (c *connection) readUntilOutdated(b []byte) (int, error) {
 // awaitOutdated waits until the advice is out of date, or ctx ends. It reports whether the advice is out of date then.
 // Without a leader it does not wake for the expiry, so the next command fails: TRYAGAIN never makes redis-py ask another server.
 func (s *server) awaitOutdated(ctx context.Context, st *stop) bool {
-	if st.onLeader && time.Since(st.at) < electionWait && wait(ctx.Done(), stopGrace) {
+	if st.onLeader && time.Since(st.at) < timeout && wait(ctx.Done(), stopGrace) {
 		return false
 	}
 	movedTo, expiry := st.advice.movedTo, st.at.Add(electionWait)

@@ -257,7 +257,7 @@ func TestConnectionThatWatchesKeysIsNeitherRedirectedNorEnded(t *testing.T) {
 // A leader's advice is out of date at once, and with TLS or a slow client no read fills the buffer.
 func TestLeaderEndsAStoppedConnectionOnlyAfterAPause(t *testing.T) {
 	const gap = stopGrace / 2
-	for sendsFor, wantEnd := range map[time.Duration]time.Duration{time.Second: time.Second + gap, timeout: electionWait + gap} {
+	for sendsFor, wantEnd := range map[time.Duration]time.Duration{timeout / 2: timeout/2 + gap, 2 * timeout: timeout + gap} {
 		simulate(t, 0, func(c simulated) {
 			leader, hung := c.Leader(), c.someFollower().State().ID
 			c.servers[leader].isStopping.Store(true) // so that the write does not wait for the transfer
