@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -104,6 +105,23 @@ func holdOneWrite(c *rafttest.Cluster, leader *raft.Node) <-chan error {
 		c.Fatal("the write is not held")
 	}
 	return result
+}
+
+func TestWritesBetweenReadsAreNotHeld(t *testing.T) {
+	runPool(t, true, func(c *rafttest.Cluster, leader *raft.Node) {
+		var calls atomic.Int64
+		syncs := timeCallers(c, 16, 100, pausesUpTo(1), func() error {
+			for range calls.Add(7) % 19 {
+				if err := leader.Read(c.Context()); err != nil {
+					return err
+				}
+			}
+			return proposeOn(c, leader)()
+		})
+		if tail := syncs[len(syncs)*99/100]; tail > 2.15 {
+			c.Errorf("the reads and the write of a caller take %.2f syncs at the 99th percentile", tail)
+		}
+	})
 }
 
 func TestHeldWritesDelayNoRead(t *testing.T) {
