@@ -76,6 +76,7 @@ function read_labrun() {
     return
   }
   if (/^--- FAIL: /) { in_failure = 1; note_failed($3) }
+  if (/^ok\t/ && match($0, /[0-9]+ of [0-9]+ scenarios? passed/)) passed += substr($0, RSTART) # labrun check
   hold()
   if (in_failure) release(1)
   if (match($0, /repeat it with: /)) locate_failed(substr($0, RSTART + RLENGTH))
