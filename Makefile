@@ -51,7 +51,7 @@ BINDIR = # not from the environment
 install: labrun ## install labrun into BINDIR=/directory (or PREFIX, which means the same), or where go install puts programs
 	@labtests/runner/install.sh $(RUN_LABRUN) $(call quote,$(or $(call path,BINDIR),$(call path,PREFIX),$(shell $(GO) env GOBIN),$(shell $(GO) env GOPATH)/bin))
 
-dist: build ## build a release in target/dist: Go modules, the C library, programs (VERSION=v0.4.0 PLATFORMS="linux-arm64 darwin-arm64")
+dist: build ## build a release in target/dist: Go modules, the C library, programs (VERSION=v0.5.0 PLATFORMS="linux-arm64 darwin-arm64")
 	@labtests/runner/internal/dist/dist.sh $(call in_target,dist) "$(VERSION)" $(PLATFORMS)
 
 release: ## tag VERSION on a commit that adds the libraries, so that Go modules need no Rust (PLATFORMS as for dist)

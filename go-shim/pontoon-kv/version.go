@@ -6,7 +6,7 @@ import (
 )
 
 // sourceVersion is the version of this source tree. It equals the version in Cargo.toml.
-const sourceVersion = "0.4.0"
+const sourceVersion = "0.5.0"
 
 // release is the version that make dist sets through the linker.
 var release string

@@ -8,7 +8,7 @@ import (
 )
 
 // moduleVersion is the version of this source tree. It equals the version in Cargo.toml.
-const moduleVersion = "0.4.0"
+const moduleVersion = "0.5.0"
 
 var isVersionChecked atomic.Bool
 

@@ -1,5 +1,5 @@
 # The image that kubernetes.yaml names. It has one static binary and no shell. In the repository's root, run:
-#   docker build -f go-shim/pontoon-kv/deploy/Dockerfile -t pontoon-kv:0.4.0 .
+#   docker build -f go-shim/pontoon-kv/deploy/Dockerfile -t pontoon-kv:0.5.0 .
 FROM golang:1.27-trixie AS go
 
 FROM rust:1.100-trixie AS build

@@ -47,7 +47,7 @@ spec:
         - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: kv}}}
       containers:
         - name: kv
-          image: pontoon-kv:0.4.0 # built from the Dockerfile beside this file
+          image: pontoon-kv:0.5.0 # built from the Dockerfile beside this file
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           # All keys are in memory, so add their size. A CPU limit can pause a leader and cause an election.
           resources: {requests: {cpu: 100m, memory: 256Mi}}

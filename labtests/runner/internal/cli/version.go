@@ -9,7 +9,7 @@ import (
 )
 
 // Release is the version of this source tree. It equals the version in Cargo.toml.
-const Release = "0.4.0"
+const Release = "0.5.0"
 
 // version is set by the linker: to the version of make dist, or to the commit of the checkout.
 var version string

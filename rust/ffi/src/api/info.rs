@@ -159,7 +159,7 @@ pub unsafe extern "C" fn pontoon_snapshot_members(
 
 /// Returns a short description of a status, as a static string. It accepts any number.
 ///
-/// For PONTOON_TEXT_RELEASE it returns the library's release, such as "0.4.0".
+/// For PONTOON_TEXT_RELEASE it returns the library's release, such as "0.5.0".
 #[unsafe(no_mangle)]
 pub extern "C" fn pontoon_status_text(status: i32) -> *const c_char {
     let text = match status {
