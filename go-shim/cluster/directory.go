@@ -62,36 +62,18 @@ func (c *Config) inspect() (nodetypes.StorageInfo, error) {
 	case info.AwaitsAddress:
 	case info.Address == "":
 		err = fmt.Errorf("%w: %s has data but no address, so its server was removed or had not finished joining: "+
-			"keep it, because it may be the last copy. "+addAgain, ErrWrongAddress, c.Dir)
+			"keep it, because it may be the last copy"+seeOtherAddress, ErrWrongAddress, c.Dir)
 	case !c.matches(raftAddress(info.Address)):
-		stored := raftAddress(info.Address)
-		advice := adviseOnAddress(stored, info.IsOnlyVoter)
-		err = fmt.Errorf("%w: %s belongs to %s, and this server is at %s: %s", ErrWrongAddress, c.Dir, stored, c.Address, advice)
+		stored, advice := raftAddress(info.Address), "start it at its own address"
+		if checkAddress(stored) != nil { // a stored address can be a wildcard
+			advice = "no server can have the stored address, so keep the directory for a recovery"
+		}
+		err = fmt.Errorf("%w: %s belongs to %s, and this server is at %s: %s"+seeOtherAddress, ErrWrongAddress, c.Dir, stored, c.Address, advice)
 	}
 	if err == nil {
 		err = c.checkLearner(info)
 	}
 	return info, err
-}
-
-// addAgain has a condition, because a mistake in a shared configuration makes every server reject its directory.
-const addAgain = "Only if the other servers have a leader and your data, move this server's files aside, and start it empty"
-
-// adviseOnAddress returns the steps for a directory whose stored address is not the configured one.
-func adviseOnAddress(stored string, isOnlyVoter bool) string {
-	const recoverOne = "stop all servers, recover only the directory with the latest entry, move the others' files aside, and start them empty"
-	isUsable := checkAddress(stored) == nil // a stored address can be a wildcard
-	switch {
-	case !isUsable && isOnlyVoter:
-		return "no server can have the stored address, so recover the directory first"
-	case !isUsable:
-		return "no server can have the stored address, so " + recoverOne
-	case isOnlyVoter:
-		return "start it at its own address. To move it, or to make a separate cluster from a copy, recover it first"
-	default:
-		return "start it at its own address. " + addAgain + ". To move the whole cluster, " + recoverOne +
-			". To make a separate cluster from a copy, recover it first"
-	}
 }
 
 // claim makes the directory that inspect has described belong to this server.

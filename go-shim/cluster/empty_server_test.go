@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/dialer"
+	"pontoon.dev/go-shim/internal/test/manual"
 	"pontoon.dev/go-shim/internal/test/simnet"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/transport"
@@ -21,21 +22,20 @@ import (
 func (s *site) expectWaiting(host, member string) {
 	s.Helper()
 	time.Sleep(30 * time.Second)
-	s.expectAdvice(fmt.Sprint(s.servers[host].Health()), "RAFT REMOVE ")
+	s.expectAdvice(fmt.Sprint(s.servers[host].Health()), "replace the disk")
 	s.is(s.servers[host].Health(), raft.ErrNotAdmitted, "is the member at "+member)
-	s.is(s.servers[host].Health(), raft.ErrNotAdmitted, "Server.Remove")
 	if state := s.servers[host].State(); state.Term != 0 || len(s.lists[host].commands) > 0 {
 		s.Fatalf("the empty server has received data: %+v", state)
 	}
 }
 
-// expectAdvice checks that a message names the volume before a step that cannot be undone.
+// expectAdvice checks that a message and its section name the volume before a step that cannot be undone.
 func (s *site) expectAdvice(message, lastResort string) {
 	s.Helper()
-	before, _, isNamed := strings.Cut(message, lastResort)
-	if !isNamed || !strings.Contains(before, "volume is mounted") {
-		s.Fatalf("want the volume and then %q: %s", lastResort, message)
+	if before, _, _ := strings.Cut(message, "run init"); !strings.Contains(before, "volume is mounted") {
+		s.Fatalf("want the volume first: %s", message)
 	}
+	manual.Expect(s, message, "mount", "for good", lastResort)
 }
 
 // unmount hides the directory of a stopped server, and mount brings it back.
@@ -58,12 +58,12 @@ func TestServersThatRebootInTurnWithoutTheirVolumesLoseNothing(t *testing.T) {
 		s.unmount("b")
 		s.start("b")
 		time.Sleep(10 * time.Second)
-		s.expectAdvice(fmt.Sprint(s.servers["b"].Health()), "recover from")
+		s.expectAdvice(fmt.Sprint(s.servers["b"].Health()), "recover.")
 		s.crash("c")
 		s.unmount("c")
 		s.start("c")
 		time.Sleep(10 * time.Second)
-		s.expectAdvice(fmt.Sprint(s.servers["c"].Health()), "run init")
+		s.expectAdvice(fmt.Sprint(s.servers["c"].Health()), "run `init` once")
 
 		s.crash("abc")
 		for _, host := range hosts("abc") {
@@ -90,7 +90,7 @@ func TestEmptyServerLogsWhyItWaitsAndJoinsAfterTheRemoval(t *testing.T) {
 			s.must(s.servers["b"].Remove(s.ctx(), address("c")))
 			s.settle("abc")
 			s.crash("c")
-			s.expectAdvice(log.String(), "RAFT REMOVE ")
+			s.expectAdvice(log.String(), "replace the disk")
 		})
 	}
 }

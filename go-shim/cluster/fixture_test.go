@@ -11,6 +11,7 @@ import (
 
 	"pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/internal/datadir"
+	"pontoon.dev/go-shim/internal/test/manual"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -67,6 +68,21 @@ func TestFileFSMOfRelease014AllowsRecoveryWithoutTheSnapshot(t *testing.T) {
 	})
 }
 
+func TestMarksOfRelease040RejectOtherDataAndOpen(t *testing.T) {
+	root := unpack(t, "testdata/22032040.tar.gz")
+	for host, cause := range map[string]string{"a": "has data but no index", "x": "the imported or restored state would replace"} {
+		run(t, host, func(s *site) {
+			s.root = root
+			s.fsm = &durableList{commands: []string{"other"}}
+			s.is(s.open(host), raft.ErrNotEmpty, cause)
+			s.written = []string{"one", "two"}
+			s.startWith(host, true)
+			s.settle(host)
+			s.write(host)
+		})
+	}
+}
+
 func TestRemedyForAMissingFileFSMWorksAtANewAddress(t *testing.T) {
 	root := unpack(t, "testdata/542ceaf8.tar.gz")
 	run(t, "abc", func(s *site) {
@@ -102,7 +118,9 @@ func TestOnlyVoterWithAStoredWildcardOpensAfterTheAdvisedRecovery(t *testing.T) 
 	openDurableFixture(t, func(s *site) {
 		_, err := datadir.Dir(s.dir("a")).Recover(0, "0.0.0.0:7001") // cluster.Recover rejects a wildcard
 		s.must(err)
-		s.is(s.open("a"), cluster.ErrWrongAddress, "no server can have the stored address, so recover the directory first")
+		err = s.open("a")
+		s.is(err, cluster.ErrWrongAddress, "no server can have the stored address")
+		manual.Expect(s, err, "is a wildcard such as `0.0.0.0`, recover")
 		s.must(cluster.Recover(s.dir("a"), address("a")))
 		s.start("a")
 		s.settle("a")

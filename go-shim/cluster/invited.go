@@ -24,9 +24,8 @@ func (s *Server) clusterExists(found string, servers ...string) error {
 	if len(unlisted) == 0 {
 		return fmt.Errorf("%w: %s", ErrInitialized, found)
 	}
-	return fmt.Errorf("%w: %s: %s. Only if you want a separate cluster here: restart that cluster's servers "+
-		"without %s in their peers, remove this server from it, move its files aside, and start it empty",
-		ErrInitialized, found, joinCause(s.config.Address, unlisted, inviters), s.config.Address)
+	return fmt.Errorf("%w: %s: %s. Check the peers of its servers"+seeTwoClusters,
+		ErrInitialized, found, joinCause(s.config.Address, unlisted, inviters))
 }
 
 // joinCause explains how the server at address has met a cluster with the unlisted servers.
@@ -37,7 +36,6 @@ func joinCause(address string, unlisted, inviters []string) string {
 				"because that cluster lists %s as a peer or a member", server, address)
 		}
 	}
-	// A restart forgets the inviters, so only the rule can be given.
-	return fmt.Sprintf("that cluster includes %s, which this server's peers do not list. "+
-		"A cluster takes in every empty server whose address it lists", strings.Join(unlisted, ", "))
+	// A restart forgets the inviters, so only the other servers can be named.
+	return fmt.Sprintf("that cluster includes %s, which this server's peers do not list", strings.Join(unlisted, ", "))
 }

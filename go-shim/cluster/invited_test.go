@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/internal/test/manual"
 )
 
 // removeAndRestartEmpty starts host c with an empty directory and without other peers, after its removal.
@@ -29,9 +30,11 @@ func TestInitAtARemovedAddressNamesTheClusterThatListsIt(t *testing.T) {
 			s.crash("c")
 			s.start("c")
 			s.settle("abc")
-			s.is(s.servers["c"].Init(s.ctx()), cluster.ErrInitialized, "every empty server whose address it lists")
+			err := s.servers["c"].Init(s.ctx())
+			s.is(err, cluster.ErrInitialized, "which this server's peers do not list")
+			manual.Expect(s, err, "every empty server whose address it lists", "without its address in their peers", "remove it", "aside")
 
-			// The steps that the error gives.
+			// The steps that the error's section gives.
 			s.crash("ab")
 			s.peers = "ab"
 			s.start("ab")

@@ -13,23 +13,20 @@ var (
 	errInitOnLearner = fmt.Errorf("%w: this server has the learner option, so it cannot create a cluster: "+
 		"run init on a server without that option, and this one then joins", raft.ErrConfig)
 	errPromotedLearner = errors.New("this server was made a voter, so it will not start again with the learner option: " +
-		"remove that option, or " + demotionAdvice)
+		"remove that option, or demote it with DemoteServer or RAFT DEMOTE")
 )
-
-const demotionAdvice = "demote it with DemoteServer or RAFT DEMOTE"
 
 // checkLearner rejects Config.Learner for a directory whose server would vote.
 func (c *Config) checkLearner(info nodetypes.StorageInfo) error {
-	switch {
-	case !c.Learner || !info.IsVoter:
+	if !c.Learner || !info.IsVoter {
 		return nil
-	case info.IsOnlyVoter:
-		return fmt.Errorf("%w: this server has the learner option, but %s belongs to its cluster's only voter, as after a restore or a recovery: "+
-			"start it without the option. When the other voters have joined, %s, and restart it with the option", raft.ErrConfig, c.Dir, demotionAdvice)
-	default:
-		return fmt.Errorf("%w: this server has the learner option, but %s belongs to a voter: "+
-			"start it without the option, %s while it runs, and restart it with the option", raft.ErrConfig, c.Dir, demotionAdvice)
 	}
+	owner := "a voter"
+	if info.IsOnlyVoter {
+		owner = "its cluster's only voter, as after a restore or a recovery"
+	}
+	return fmt.Errorf("%w: this server has the learner option, but %s belongs to %s: start it without the option. "+
+		"See docs/operations.md#add-a-read-replica", raft.ErrConfig, c.Dir, owner)
 }
 
 // warnOfPromotion returns a finding if an operator has given this learner a vote.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/internal/test/manual"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/transport"
 )
@@ -91,7 +92,9 @@ func TestVoterBecomesAReplicaAndAVoterAgain(t *testing.T) {
 			s.setLearners(learners)
 			return s.open("c")
 		}
-		s.is(restart("c"), raft.ErrConfig, "belongs to a voter: start it without the option, demote it")
+		rejection := restart("c")
+		s.is(rejection, raft.ErrConfig, "belongs to a voter: start it without the option")
+		manual.Expect(s, rejection, "send `RAFT DEMOTE` while it runs")
 		s.setLearners("")
 		s.start("c")
 		s.must(s.servers["a"].DemoteServer(s.ctx(), s.member("c").ID))

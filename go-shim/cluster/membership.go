@@ -21,7 +21,7 @@ const logInterval = 10 * time.Second
 // localPort matches the part of a network error that differs with each connection.
 var localPort = regexp.MustCompile(`\S+->`)
 
-// Health is like raft.Node.Health, and also covers the server's membership. Each error gives the reason and the remedy.
+// Health is like raft.Node.Health, and also covers the server's membership. Each error gives the cause and a safe next step.
 //
 //   - raft.ErrNotAdmitted lasts until a server that started empty has joined in its role.
 //   - raft.ErrNoLeader lasts while a restored or recovered server waits for its peers.
@@ -43,8 +43,8 @@ func (s *Server) Health() error {
 		return finding
 	case !isMember || s.awaitsVote(own) || own.Address == s.config.Address && s.config.ClientAddress != "":
 		waiting := fmt.Errorf("%w: %w", raft.ErrNotAdmitted, cmp.Or(finding, errJoining))
-		if errors.Is(health, raft.ErrStorage) { // the advice to run init or to remove a member would be wrong
-			return fmt.Errorf("%w: if a volume was mounted late, restart this server, which has not joined: %w", raft.ErrNotAdmitted, health)
+		if errors.Is(health, raft.ErrStorage) || errors.Is(health, nodetypes.ErrWasRemoved) { // the advice to wait or to run init would be wrong
+			return fmt.Errorf("%w: %w", raft.ErrNotAdmitted, health)
 		} else if s.State().Term == 0 { // the node knows no more than that
 			return withListenerError(waiting, &s.network)
 		}
@@ -185,9 +185,8 @@ func findOtherClusters(own uint64, peers []status) error {
 	if own == 0 || len(foreign) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: this server is the only member of cluster %016x, but %s. Each cluster may have writes that the other lacks, "+
-		"so back up both, and check their data. Then stop the servers of the one that you give up, which may be this one, "+
-		"move their files aside, and start them empty. For separate clusters, correct the peers", raft.ErrForeignCluster, own, describe(foreign))
+	return fmt.Errorf("%w: this server is the only member of cluster %016x, but %s: "+
+		"keep the files of both clusters, because each may have writes that the other lacks"+seeTwoClusters, raft.ErrForeignCluster, own, describe(foreign))
 }
 
 // absentServers returns the addresses that this server is responsible for inviting.
@@ -230,7 +229,7 @@ func (s *Server) findLeader(own status, invited []status) (leader status, err er
 		case st.Leader == "":
 		case len(listed) > 0 && !slices.ContainsFunc(listed, func(peer status) bool { return peer.Cluster == st.Cluster }):
 		case leader.Cluster != 0 && st.Cluster != 0 && leader.Cluster != st.Cluster:
-			return status{}, fmt.Errorf("%v, but %v: stop the cluster that must not be used, or correct the peers", leader, st)
+			return status{}, fmt.Errorf("%v, but %v: check the peers"+seeTwoClusters, leader, st)
 		case leader.Cluster == 0:
 			leader = st
 		}
@@ -240,19 +239,17 @@ func (s *Server) findLeader(own status, invited []status) (leader status, err er
 		return leader, nil
 	case !own.IsEmpty:
 		if empty := slices.DeleteFunc(invited, func(st status) bool { return !st.IsEmpty }); len(empty) > 0 {
-			return leader, fmt.Errorf("%s: check its volume and its path. An empty server can join only after the other members have elected a leader",
-				describe(empty))
+			return leader, fmt.Errorf("%s, and can join only when there is a leader: check its volume and its path"+seeNoLeader, describe(empty))
 		}
 		return leader, nil
 	case slices.ContainsFunc(inCluster, func(st status) bool { return st.IsHeld }):
 		return leader, fmt.Errorf("a new cluster has not started yet: %s: check the health of the waiting server", describe(found))
 	case len(inCluster) > 0:
-		return leader, fmt.Errorf("no peer knows a leader: %s: "+checkVolume+", and start the other members. Only if a majority has lost "+
-			"its directories for good, recover from the one with the most recent log, but read docs/recover.md first", describe(found))
+		return leader, fmt.Errorf("no peer knows a leader: %s: "+checkVolume+seeNoLeader, describe(found))
 	}
-	return leader, fmt.Errorf("%w: %s: if one has run here, "+checkVolume+", start its members, and check the peers and certificates. "+
-		"If you import, restore or recover data, start the server that has it. Only for a new cluster without data, run init once", errNoCluster, cmp.Or(describe(found), "it has no other peers"))
+	return leader, fmt.Errorf("%w: %s: if one has run here, "+checkVolume+". Only for a new cluster without data, run init once"+seeMissingVolume,
+		errNoCluster, cmp.Or(describe(found), "it has no other peers"))
 }
 
 // checkVolume is the first advice to an empty server.
-const checkVolume = "check that this server's volume is mounted and its path is right"
+const checkVolume = "check that the volume is mounted and the path is right"

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,7 +9,6 @@ import (
 
 	"pontoon.dev/go-shim/internal/nodetypes"
 	"pontoon.dev/go-shim/internal/storageinfo"
-	"pontoon.dev/go-shim/internal/transporterr"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -53,8 +51,7 @@ func (s *Server) isHeld() bool {
 
 // err is the health of a held server.
 func (h *heldLog) err() error {
-	return fmt.Errorf("%w: this directory was restored or recovered at %v, and starts its cluster when every peer replies and is empty",
-		raft.ErrNoLeader, h.history.Last)
+	return fmt.Errorf("%w: this directory was imported, restored or recovered at %v, and waits for empty peers", raft.ErrNoLeader, h.history.Last)
 }
 
 // TakeSnapshot is raft.Node.TakeSnapshot. While a restored or recovered server waits for its peers, it returns
@@ -96,13 +93,17 @@ func (s *Server) awaitNewCluster(log *findingLog) {
 func (s *Server) checkNewCluster() error {
 	own := s.status("")
 	var obstacles []string
+	advice := "Keep all files, and start only the peers that have no data"
 	for _, peer := range slices.DeleteFunc(s.askAllPeers(s.ctx), own.isSameServer) {
 		if obstacle := obstacleOf(peer); obstacle != "" {
 			obstacles = append(obstacles, obstacle)
 		}
+		if peer.err == nil && !peer.IsEmpty {
+			advice = "Keep all files, because each may have later writes"
+		}
 	}
 	if len(obstacles) > 0 {
-		return fmt.Errorf("%w: %s", s.hold.err(), strings.Join(obstacles, "; "))
+		return fmt.Errorf("%w: %s. %s"+seeNewCluster, s.hold.err(), strings.Join(obstacles, "; "), advice)
 	}
 	if err := s.checkReachable(s.ctx); err != nil {
 		return fmt.Errorf("%w: %w", s.hold.err(), err)
@@ -116,42 +117,23 @@ func (st status) isSameServer(other status) bool {
 	return other.ID == st.ID && other.Cluster == st.Cluster && other.Address == st.Address
 }
 
-// compareFirst is the advice for a peer that may have data. A server cannot rank two directories itself: no cluster ID
-// from before a recovery is stored, and server IDs repeat in copies and where they were chosen.
-const compareFirst = "compare both directories with pontoon-kv check, as docs/recover.md says under Compare directories. " +
-	"If they cannot be compared, each may have writes that the other lacks, so check the data of both before you choose. " +
-	"Recover from the chosen one, and only then move the other's files aside"
-
-// obstacleOf returns why a peer keeps a restored or recovered server waiting, with the remedy. It returns "" for an empty
-// peer.
+// obstacleOf returns why a peer keeps a held server waiting, or "" for an empty peer. A server cannot rank two directories
+// itself: no cluster ID from before a recovery is stored, and server IDs repeat in copies and where they were chosen.
 func obstacleOf(peer status) string {
 	switch {
-	case errors.Is(peer.err, transporterr.ErrOtherProtocol):
-		return peer.String() + ": correct the peers"
 	case peer.err != nil:
-		return peer.String() + ", and may still serve: check the network and the certificates, or correct the peers if this directory is a copy. " +
-			"If that server is stopped and has no data, start it. If it has data, " + compareFirst + ". " +
-			"Only if it is gone for good, with any writes that only it had, keep it from starting again, since a majority of the old servers would serve as a second cluster, " +
-			"and restart every server without it in the peers"
+		return peer.String()
 	case peer.IsHeld:
-		return peer.String() + ": keep only one such directory. " + adviseOnRival(peer)
+		return fmt.Sprintf("%s waits too, at %v", peer.at, peer.Last)
 	case peer.Leader != "":
-		return peer.String() + ", which has a leader and may have later writes. Unless this directory's last write was in that cluster, " +
-			"each may have writes that the other lacks. To keep that cluster, move this server's files aside. " +
-			"To give it up, stop its servers, move their files aside, and start them empty. If this directory is a copy, correct the peers"
+		return peer.String() + ", which has a leader"
 	case !peer.IsEmpty:
-		return peer.String() + ", which may only be electing a leader: if a majority of that cluster has its disks, start those servers, " +
-			"and read this message again. If not: " + adviseOnRival(peer)
+		return fmt.Sprintf("%v, has no leader, and ends at %v", peer, peer.Last)
 	case peer.HasLostLog:
-		return peer.String() + ": restart it"
+		return peer.String()
 	case peer.IsInitializing:
 		return "an init is in progress at " + peer.at
 	default:
 		return ""
 	}
-}
-
-// adviseOnRival says how to choose between this server's directory and that of a running peer.
-func adviseOnRival(peer status) string {
-	return fmt.Sprintf("It has last %v, and may have later writes. Rescue it while it runs. Then stop both, and %s", peer.Last, compareFirst)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/internal/test/manual"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -43,7 +44,11 @@ func (s *site) restoreOn(names string) {
 // expectHeld checks that a server gives a reason for not starting its cluster, and does not serve.
 func (s *site) expectHeld(host, reason string) {
 	s.Helper()
-	s.is(s.servers[host].Health(), raft.ErrNoLeader, reason)
+	health := s.servers[host].Health()
+	s.is(health, raft.ErrNoLeader, reason)
+	if text := health.Error(); strings.Count(text, "Keep all files") != 1 || strings.Count(text, "See docs/") != 1 {
+		s.Fatalf("want the advice once for all peers: %v", health)
+	}
 	ctx, cancel := context.WithTimeout(s.Context(), 5*time.Second)
 	defer cancel()
 	if _, err := s.servers[host].Propose(ctx, []byte("too early")); err == nil || s.servers[host].State().HasLeader {
@@ -69,8 +74,8 @@ func TestRestoreOnEveryServerStartsNoCluster(t *testing.T) {
 			s.restoreOn("abc")
 			s.startSlowly(order)
 			for _, host := range hosts("abc") {
-				s.expectHeld(host, address(next(host))+" waits with a restored or recovered directory: keep only one")
-				s.is(s.servers[host].ForceInit(s.ctx()), cluster.ErrInitialized, "keep only one")
+				s.expectHeld(host, address(next(host))+" waits too")
+				s.is(s.servers[host].ForceInit(s.ctx()), cluster.ErrInitialized, "waits too")
 				_, err := s.servers[host].TakeSnapshot(s.ctx())
 				s.is(err, raft.ErrNoLeader, "keep only one")
 			}
@@ -90,7 +95,7 @@ func TestRecoveryBesideAServingMajorityWaits(t *testing.T) {
 			s.must(cluster.Recover(s.dir("c"), address("c")))
 			s.peers = peers
 			s.startSlowly("c")
-			s.expectHeld("c", "which has a leader and may have later writes")
+			s.expectHeld("c", "which has a leader. Keep all files, because each may have later writes")
 			s.write("a")
 			s.crash("c")
 			s.replaceDisk("c", "a")
@@ -250,7 +255,8 @@ func TestBackupWithoutALogFailsWhileARescueNamesItsIndex(t *testing.T) {
 		s.write("a")
 		s.crash("ab")
 		_, err := s.servers["c"].Backup(s.ctx(), io.Discard)
-		s.is(err, raft.ErrStorage, "pontoon-kv rescue or Node.Rescue")
+		s.is(err, raft.ErrStorage, "keep this server running")
+		manual.Expect(s, err, "Rescue every running server")
 		if info, err := s.servers["c"].Rescue(s.ctx(), io.Discard); err != nil || info.Index != applied {
 			s.Errorf("Rescue returns %+v, %v, want index %d", info, err, applied)
 		}

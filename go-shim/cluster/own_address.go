@@ -52,14 +52,14 @@ func (s *Server) checkSuppliedListener(info nodetypes.StorageInfo) error {
 		}
 	}
 	s.nodeConfig.Logger.Warn("cluster: this only voter was not reached at its address, and starts anyway because it has its own "+
-		"listener. If it is a copy of another machine, it is now a second cluster. Serve the port before Open, and "+
-		"set Config.Listen to what the listener has bound to make this an error", "address", s.config.Address, "reason", other.String())
+		"listener. If it is a copy of another machine, it is now a second cluster. Serve the port before Open. "+
+		"See docs/reference/go-service.md#your-own-listener", "address", s.config.Address, "reason", other.String())
 	return nil
 }
 
 func errOtherProcess(address string) error {
-	return fmt.Errorf("%w: another process already replies at %s, and may have later writes: leave it running. "+
-		"Give a new server an address of its own, and recover a copy of a directory before you start it elsewhere", ErrWrongAddress, address)
+	return fmt.Errorf("%w: another process already replies at %s, and may have later writes: leave it running"+seeOtherAddress,
+		ErrWrongAddress, address)
 }
 
 // checkOwnAddress tests an address that the server has not bound. An only voter must be reached there,
@@ -77,9 +77,7 @@ func (s *Server) checkOwnAddress(mustBeReached bool) error {
 			s.network.isOpen.Store(true)
 			return nil
 		case time.Since(began) >= s.timeouts.absence:
-			return fmt.Errorf("%w: %w: %v: check that the address leads to this machine. "+
-				"If this machine cannot reach its own address, start the other servers before this one. "+
-				"If the directory is a copy that should run at another address, recover it first", ErrWrongAddress, errUnreached, other)
+			return fmt.Errorf("%w: %w: %v: check that the address leads to this machine"+seeOtherAddress, ErrWrongAddress, errUnreached, other)
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/internal/test/manual"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/transport"
 )
@@ -169,8 +170,9 @@ func TestServerRestartsOnAVolumeThatWasMountedLate(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		_, err := s.servers["a"].Rescue(s.ctx(), new(bytes.Buffer))
 		s.is(err, raft.ErrStorage, "no state")
-		s.is(s.servers["a"].Health(), raft.ErrStorage, "late mount")
+		s.is(s.servers["a"].Health(), raft.ErrStorage, "mounted over")
 		s.is(s.servers["a"].Init(s.ctx()), raft.ErrStorage, "late mount")
+		manual.Expect(s, s.servers["a"].Health(), "If the server had not joined, restart it")
 		for _, host := range hosts("abc") {
 			s.must(s.servers[host].Close())
 		}

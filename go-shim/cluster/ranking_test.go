@@ -10,6 +10,7 @@ import (
 
 	"pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/internal/datadir"
+	"pontoon.dev/go-shim/internal/test/manual"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -118,13 +119,13 @@ func TestWaitingServerShowsThatAPeerHasLaterWrites(t *testing.T) {
 		s.start("abc")
 		time.Sleep(10 * time.Second)
 		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "recovered at "+stale)
-		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "It has last "+later+", and may have later writes")
+		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "ends at "+later+". Keep all files")
 		s.crash("abc")
 		s.must(cluster.Recover(s.dir("b"), address("b")))
 		s.start("abc")
 		time.Sleep(10 * time.Second)
-		s.is(s.servers["b"].Health(), raft.ErrNoLeader, "It has last "+stale)
-		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "It has last "+later)
+		s.is(s.servers["b"].Health(), raft.ErrNoLeader, "waits too, at "+stale)
+		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "waits too, at "+later)
 		s.crash("c")
 		s.wipe("c")
 		s.start("c")
@@ -145,8 +146,8 @@ func TestTwoEqualRecoveredDirectoriesShowTheSameEntry(t *testing.T) {
 		}
 		s.start("ab")
 		time.Sleep(10 * time.Second)
-		s.is(s.servers["a"].Health(), raft.ErrNoLeader, "It has last "+last)
-		s.is(s.servers["b"].Health(), raft.ErrNoLeader, "It has last "+last)
+		s.is(s.servers["a"].Health(), raft.ErrNoLeader, "waits too, at "+last)
+		s.is(s.servers["b"].Health(), raft.ErrNoLeader, "waits too, at "+last)
 	})
 }
 
@@ -172,7 +173,8 @@ func TestWaitingServerComparesNoEntryOfAnotherCluster(t *testing.T) {
 		s.peers = "abc"
 		s.start("abc")
 		time.Sleep(10 * time.Second)
-		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "each may have writes that the other lacks")
+		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "Keep all files")
+		manual.Expect(s, s.servers["c"].Health(), "If they cannot be compared, check the data of each")
 	})
 }
 
@@ -191,13 +193,15 @@ func TestWaitingServerGivesUpNoWriteForAClusterWithoutALeader(t *testing.T) {
 		s.start("ac")
 		time.Sleep(10 * time.Second)
 		health := s.servers["c"].Health()
-		s.is(health, raft.ErrNoLeader, "start those servers")
-		if strings.Contains(health.Error(), "move this server's files aside") {
+		s.is(health, raft.ErrNoLeader, "has no leader")
+		manual.Expect(s, health, "has no leader", "start those servers", "aside")
+		if strings.Contains(health.Error(), "aside") {
 			s.Errorf("the advice discards the only copy of a write: %v", health)
 		}
 		s.start("b")
 		time.Sleep(10 * time.Second)
-		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "Unless this directory's last write was in that cluster, each may have writes")
+		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "which has a leader. Keep all files")
+		manual.Expect(s, s.servers["c"].Health(), "Unless the waiting directory's last write was in that cluster, each may have writes")
 	})
 }
 
@@ -218,7 +222,8 @@ func TestWaitingCopyDoesNotRankItsOriginal(t *testing.T) {
 		for _, host := range hosts("dc") { // first the original is stopped, and then it runs
 			s.start(host)
 			time.Sleep(10 * time.Second)
-			s.is(s.servers["d"].Health(), raft.ErrNoLeader, "each may have writes that the other lacks")
+			s.is(s.servers["d"].Health(), raft.ErrNoLeader, "Keep all files")
+			manual.Expect(s, s.servers["d"].Health(), "If they cannot be compared, check the data of each")
 		}
 	})
 }

@@ -75,6 +75,19 @@ func TestRemoveSucceedsOnlyWhenTheRemovedLeaderHasSteppedDown(t *testing.T) {
 	})
 }
 
+func TestRemovedLeaderIsNeverToldToWait(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		s.must(s.servers["a"].Remove(s.ctx(), address("a")))
+		for range 100 {
+			if health := fmt.Sprint(s.servers["a"].Health()); !strings.Contains(health, "was removed") || strings.Contains(health, "joining") {
+				s.Fatal(health)
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+	})
+}
+
 func TestRemovalThatAWaitingServerNamesCanBeRepeated(t *testing.T) {
 	run(t, "abc", func(s *site) {
 		s.create("abc")
@@ -82,7 +95,7 @@ func TestRemovalThatAWaitingServerNamesCanBeRepeated(t *testing.T) {
 		s.wipe("c")
 		s.start("c")
 		s.expectWaiting("c", address("c"))
-		named := regexp.MustCompile(`RAFT REMOVE (\S+)`).FindStringSubmatch(s.servers["c"].Health().Error())[1]
+		named := regexp.MustCompile(`server (\d+) is the member`).FindStringSubmatch(s.servers["c"].Health().Error())[1]
 		for _, caller := range hosts("babc") {
 			s.must(s.servers[caller].Remove(s.ctx(), named))
 			s.settle("abc")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/internal/test/manual"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -45,8 +46,8 @@ func (s *site) expectTruncatedLog(host string) {
 	s.Helper()
 	health := s.servers[host].Health()
 	s.is(health, raft.ErrStorage, "the log's files were truncated")
-	if strings.Contains(health.Error(), "move them back") {
-		s.Errorf("server %s gives the advice for another cause: %v", host, health)
+	if strings.Contains(health.Error(), "the log's files have vanished") {
+		s.Errorf("server %s reports another cause: %v", host, health)
 	}
 }
 
@@ -108,7 +109,8 @@ func TestLogThatIsMovedAndThenEmptiedReportsTheTruncation(t *testing.T) {
 		s.createAlone("a")
 		s.must(os.Rename(s.dir("a"), s.dir("moved")))
 		time.Sleep(5 * time.Second)
-		s.is(s.servers["a"].Health(), raft.ErrStorage, "move them back")
+		s.is(s.servers["a"].Health(), raft.ErrStorage, "the log's files have vanished")
+		manual.Expect(s, s.servers["a"].Health(), "They were only moved. | Move them back")
 		s.emptyFiles("moved", "log/log-*")
 		s.must(os.Rename(s.dir("moved"), s.dir("a")))
 		time.Sleep(5 * time.Second)

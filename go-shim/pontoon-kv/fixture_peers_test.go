@@ -18,6 +18,7 @@ import (
 
 	raftcluster "pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/internal/datadir"
+	"pontoon.dev/go-shim/internal/test/manual"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/transport"
@@ -193,11 +194,10 @@ func TestClusterWithoutAnIDTakesNoWriteUntilItsMissingMemberIsRemoved(t *testing
 // These directories cannot open at the addresses where their servers now are.
 func TestFixtureAtAnotherAddressOpensAfterTheAdvisedRecovery(t *testing.T) {
 	t.Parallel()
-	const recoverOne = "stop all servers, recover only the directory with the latest entry, move the others' files aside, and start them empty"
 	for name, advice := range map[string]string{
-		"315f012f-wildcard": "no server can have the stored address, so " + recoverOne,
-		"315f012f-moving":   "To move the whole cluster, " + recoverOne,
-		"store1":            "To move it, or to make a separate cluster from a copy, recover it first",
+		"315f012f-wildcard": "no server can have the stored address",
+		"315f012f-moving":   "start it at its own address",
+		"store1":            "start it at its own address",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -213,6 +213,7 @@ func TestFixtureAtAnotherAddressOpensAfterTheAdvisedRecovery(t *testing.T) {
 				if output := c.output(p); !strings.Contains(output, advice) {
 					t.Fatalf("server %d exited with: %s", p.id, output)
 				}
+				manual.Expect(t, c.output(p), "To move the whole cluster", "wildcard", "recover **only the directory with the latest entry**")
 			}
 			latest := c.withLatestEntry(c.all)
 			c.must(recoverCommand([]string{latest.folder}))

@@ -58,7 +58,7 @@ func TestRecoveredServerWaitsBesideItsOldCluster(t *testing.T) {
 		if err == nil {
 			t.Fatal("the recovered server has acknowledged a write")
 		}
-		return strings.Contains(err.Error(), "which has a leader and may have later writes")
+		return strings.Contains(err.Error(), "which has a leader. Keep all files")
 	})
 	c.expect(first, "GET paid", "yes")
 }

@@ -152,7 +152,7 @@ func TestPasswordInAnotherEncodingIsNotTakenForText(t *testing.T) {
 
 func TestRemovedFlagsAreUsageErrors(t *testing.T) {
 	t.Parallel()
-	const advice = "-peers replaces -id, -bootstrap and -join"
+	const advice = "pontoon-kv -help lists the flags"
 	for args, want := range map[string]string{
 		"-id 1": advice, "-bootstrap 1=a:1,a:2": advice, "-found=1=a:1,a:2": advice, "--join a:2": advice,
 		"restore -id 1 FILE DIR":            "usage: pontoon-kv restore FILE DIR",

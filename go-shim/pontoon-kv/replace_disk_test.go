@@ -37,8 +37,8 @@ func TestEmptyDirectoryWaitsForOneCommandAndJoinsUnderANewID(t *testing.T) {
 	c.must(os.RemoveAll(lost.folder))
 	status := free(t)
 	c.start(lost, "-status", status)
-	advice := regexp.MustCompile(fmt.Sprint("volume is mounted.*RAFT REMOVE ", before))
-	c.until("/health and the log name the volume and the command", func() bool {
+	advice := regexp.MustCompile(fmt.Sprintf("server %d is the member.*volume is mounted", before))
+	c.until("/health and the log name the member and the volume", func() bool {
 		return advice.MatchString(get(status, "/health")) && advice.MatchString(c.output(lost))
 	})
 	for range 2 { // the second command must not remove the replacement

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/internal/test/manual"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/transport"
@@ -27,7 +28,8 @@ func TestRemovedServerWithANewStorageIsToldThatTheOthersMayServe(t *testing.T) {
 		}
 		c.Start(id)
 		time.Sleep(detection)
-		c.expectHealth(c.Nodes[id], raft.ErrNotAdmitted, "If they serve", rafttest.Address(id), "have removed it", "Only if none serves")
+		c.expectHealth(c.Nodes[id], raft.ErrNotAdmitted, rafttest.Address(id), "check the health of the other servers")
+		manual.Expect(c, c.Nodes[id].Health(), "If one has a leader, do not recover", "has removed it", "If no server has a leader even then")
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"pontoon.dev/go-shim/internal/test/manual"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/storage"
@@ -27,7 +28,7 @@ func database(index uint64, commands ...string) *ledger {
 }
 
 // rejects checks that a stopped server does not start, and that its FSM stays as it is.
-func (c *ledgers) rejects(id uint64, want error, text string) {
+func (c *ledgers) rejects(id uint64, want error, text string) error {
 	c.Helper()
 	config, before := c.config(id), c.fsms[id].commands()
 	node, err := raft.New(config, c.fsms[id], c.Stores[id], c.Network.Endpoint(id))
@@ -37,6 +38,7 @@ func (c *ledgers) rejects(id uint64, want error, text string) {
 	if !errors.Is(err, want) || !strings.Contains(err.Error(), text) || !slices.Equal(c.fsms[id].commands(), before) {
 		c.Fatalf("got %v and the state %q, want %v with %q", err, c.fsms[id], want, text)
 	}
+	return err
 }
 
 // clear gives a server an empty storage and an empty FSM.
@@ -75,7 +77,7 @@ func TestNewRejectsDataThatNoLogHasProduced(t *testing.T) {
 				c.rejects(1, raft.ErrNotEmpty, "raft.Import")
 				c.fsms[1] = database(5000, "only", "copy")
 				if name != "has led twice" {
-					c.rejects(1, raft.ErrCorrupt, "raft.Import")
+					manual.Expect(c, c.rejects(1, raft.ErrCorrupt, "keep the files"), "has never run on Pontoon, import")
 				}
 				c.fsms[1] = &ledger{}
 				c.fsms[1].fail("IsEmpty", io.ErrClosedPipe)
@@ -94,7 +96,7 @@ func TestNewRejectsDataThatReplacedASyncedState(t *testing.T) {
 		for range 2 { // after the Sync of that snapshot, and after the Sync of a Restore
 			c.Crash(1)
 			c.fsms[1] = database(0, "only", "copy")
-			c.rejects(1, raft.ErrNotEmpty, "raft.Import")
+			manual.Expect(c, c.rejects(1, raft.ErrNotEmpty, "keep the files"), "import the database")
 			c.fsms[1] = &ledger{}
 			c.Start(1)
 			c.agree()
@@ -131,8 +133,8 @@ func TestEverySyncedStateIsProtected(t *testing.T) {
 				prepare(c)
 				c.Crash(1)
 				c.fsms[1] = database(0, "only", "copy")
-				c.rejects(1, raft.ErrNotEmpty, "raft.Import")
-				c.rejects(1, raft.ErrNotEmpty, "interrupted Restore: move its files aside")
+				err := c.rejects(1, raft.ErrNotEmpty, "interrupted Restore: keep the files")
+				manual.Expect(c, err, "`Restore` was interrupted", "move the state machine's files aside", "import")
 			})
 		})
 	}
@@ -154,7 +156,7 @@ func TestOtherDataAfterACheckpointIsCorrupt(t *testing.T) {
 		c.write(1, 300)
 		c.Crash(1)
 		c.fsms[1] = database(0, "only", "copy")
-		c.rejects(1, raft.ErrCorrupt, "put its files back")
+		manual.Expect(c, c.rejects(1, raft.ErrCorrupt, "keep the files"), "put them back")
 	})
 }
 

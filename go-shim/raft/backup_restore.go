@@ -100,8 +100,8 @@ func checkSource(source Saver, lastIndex uint64) error {
 	}
 	if durable, ok := source.(interface{ DurableIndex() (uint64, error) }); ok {
 		if index, err := durable.DurableIndex(); err != nil {
-			return fmt.Errorf("%w: DurableIndex of the source: %w: if the data has never had an index, make that method return 0 for it, "+
-				"as docs/reference/migrating.md describes", ErrApply, err)
+			return fmt.Errorf("%w: DurableIndex of the source: %w: if the data has never had an index, make that method return 0 for it. "+
+				"See docs/reference/migrating.md#start-from-an-existing-database", ErrApply, err)
 		} else if index > lastIndex {
 			return fmt.Errorf("%w: the source has applied index %d, so its last index is not %d", ErrConfig, index, lastIndex)
 		}

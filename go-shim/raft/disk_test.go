@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"pontoon.dev/go-shim/internal/test/manual"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/storage"
@@ -179,9 +180,10 @@ func TestServerWithoutItsLogRejectsCommandsAndBackupsButCanBeRescued(t *testing.
 			}
 			var backup bytes.Buffer
 			_, err = node.Backup(ctx, &backup)
-			if !errors.Is(err, raft.ErrStorage) || !strings.Contains(err.Error(), "pontoon-kv rescue or Node.Rescue") {
+			if !errors.Is(err, raft.ErrStorage) || !strings.Contains(err.Error(), "keep this server running") {
 				c.Errorf("%q: Backup: %v", pattern, err)
 			}
+			manual.Expect(c, err, "Rescue every running server")
 			_, err = node.Rescue(ctx, &backup)
 			if info, checkErr := raft.CheckBackup(&backup); err != nil || checkErr != nil || info.Index < result.Index {
 				c.Errorf("%q: Rescue: %v, %+v, %v", pattern, err, info, checkErr)

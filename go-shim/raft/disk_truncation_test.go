@@ -105,7 +105,7 @@ func TestServerWhoseLogIsEmptiedDuringItsReplayCanBeRescued(t *testing.T) {
 		if !errors.Is(health, raft.ErrStorage) || !errors.Is(health, raft.ErrApplyStalled) {
 			c.Fatalf("Health returns %v", health)
 		}
-		for _, advice := range []string{"check the disk", "take a snapshot", "move them back"} {
+		for _, advice := range []string{"corrupt-or-missing-files", "take a snapshot", "files have vanished"} {
 			if strings.Contains(fmt.Sprint(health), advice) {
 				c.Errorf("the advice to %s cannot help: %v", advice, health)
 			}

@@ -25,7 +25,7 @@ var (
 	// example after its disk was replaced. Such a server may have forgotten votes and entries, so it
 	// does not count toward a majority until a leader has brought it up to date ("admitted" it).
 	// That is a guard against an accident: replace a lost disk under a new ID, with Node.ReplaceServer.
-	ErrNotAdmitted = errors.New("raft: this server has a new storage and waits for a leader to admit it")
+	ErrNotAdmitted = errors.New("raft: this server is not admitted")
 )
 
 // Identity holds the random IDs of a server's storage and of its cluster. Servers compare them to

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/internal/test/manual"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -32,7 +33,8 @@ func TestWipedFollowerIsUnhealthyUntilItIsAdmitted(t *testing.T) {
 		c.wipe(wiped, true)
 		c.Start(wiped)
 		c.agree("a", wiped)
-		c.expectHealth(c.Nodes[wiped], raft.ErrNotAdmitted, "a majority without it")
+		c.expectHealth(c.Nodes[wiped], raft.ErrNotAdmitted, "new storage")
+		manual.Expect(c, c.Nodes[wiped].Health(), "a majority without it")
 		c.Start(other)
 		c.healthy()
 	})

@@ -114,7 +114,7 @@ func (r *replica) loadError() error {
 		return fmt.Errorf("%w: the log cannot be read from entry %d on, because its files were truncated: %w",
 			ErrApplyStalled, l.failedIndex, l.failure)
 	}
-	return fmt.Errorf("%w: the log cannot be read from entry %d on: %w: check the disk, and %s",
+	return fmt.Errorf("%w: the log cannot be read from entry %d on: %w: %s",
 		ErrApplyStalled, l.failedIndex, l.failure, remedy)
 }
 
@@ -160,7 +160,6 @@ func (r *replica) corruptLogWarning() error {
 	if r.disk.corrupt == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: %w: a start would need a log file that cannot be read (%v): keep this server running until it has removed that file; "+
-		"if that takes minutes, take a snapshot of each group in this log, and check the disk and its free space",
-		ErrSnapshotFailed, ErrCorrupt, r.disk.corrupt)
+	return fmt.Errorf("%w: %w: a start would need a log file that cannot be read (%v): keep this server running until it has removed that file. "+
+		"See docs/reference/disk-faults.md#an-unreadable-log-entry", ErrSnapshotFailed, ErrCorrupt, r.disk.corrupt)
 }

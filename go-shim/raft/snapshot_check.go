@@ -58,9 +58,7 @@ func (n *Node) isUnusable(ctx context.Context, index uint64, name string) bool {
 }
 
 // remedy is the advice for a server that has lost a part of its files.
-const remedy = "keep this server's files, which may be the last copy: " +
-	"only if a majority of the voters is healthy without it, stop it, move its files aside and start it empty, " +
-	"one server at a time, and under a new ID if you choose the IDs"
+const remedy = "keep this server's files, which may be the last copy. See docs/reference/disk-faults.md#corrupt-or-missing-files"
 
 // openChecked opens the snapshot file that an encoded reference names.
 func openChecked(dir string, encoded []byte) (*checked, error) {
@@ -72,7 +70,7 @@ func openChecked(dir string, encoded []byte) (*checked, error) {
 	if descriptors.IsShortage(err) {
 		return nil, fmt.Errorf("raft: %w", err)
 	} else if err != nil {
-		return nil, fmt.Errorf("%w: the log refers to a snapshot that is not there: %w: restore the file; %s", ErrCorrupt, err, remedy)
+		return nil, fmt.Errorf("%w: the log refers to a snapshot that is not there: %w: %s", ErrCorrupt, err, remedy)
 	}
 	return &checked{file: file, digest: sha256.New(), ref: ref}, nil
 }
@@ -93,7 +91,7 @@ func (c *checked) Read(b []byte) (int, error) {
 	if err == io.EOF && (c.size != c.ref.Size || !bytes.Equal(c.digest.Sum(nil), c.ref.Digest)) {
 		err = fmt.Errorf("%w: snapshot %s: %s", ErrCorrupt, c.file.Name(), remedy)
 		if cause := snapdir.CompareLength(c.file.Name(), c.size, c.ref.Size); cause != nil {
-			err = fmt.Errorf("%w: snapshot %w: restore the file; %s", ErrCorrupt, cause, remedy)
+			err = fmt.Errorf("%w: snapshot %w: %s", ErrCorrupt, cause, remedy)
 		}
 	}
 	return n, err

@@ -137,7 +137,7 @@ func TestSnapshotThatIsGone(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-node.Done()
-		if err := node.Close(); !errors.Is(err, raft.ErrCorrupt) || !strings.Contains(err.Error(), "restore the file") {
+		if err := node.Close(); !errors.Is(err, raft.ErrCorrupt) || !strings.Contains(err.Error(), "keep this server's files") {
 			t.Errorf("it ends with: %v", err)
 		}
 	})

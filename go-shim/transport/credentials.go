@@ -39,8 +39,7 @@ type credentials struct {
 }
 
 var errNewAuthority = errors.New("the reloaded certificate comes from a new authority, and no server has connected with it yet: " +
-	"if you are replacing the authority, finish that on all servers, and restart one to test it. " +
-	"Only if the change was a mistake, put the previous files back")
+	"check that all servers trust that authority. See docs/reference/tls.md#replace-the-authority")
 
 // newCredentials checks that a result of LoadTLS has a certificate of this server.
 func (o *Options) newCredentials(config *tls.Config) (*credentials, error) {

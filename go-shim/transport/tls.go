@@ -44,9 +44,8 @@ func (t *TCP) verifyClientHost(certificate *x509.Certificate, ownNamesID bool) e
 			return nil
 		}
 	}
-	return fmt.Errorf("its certificate (%v) names neither a server ID nor a member's host: only if it is a new server, "+
-		"and this cluster alone uses the authority, give this server a certificate for its host, "+
-		"after which every certificate of that authority can join", certificate.Subject)
+	return fmt.Errorf("its certificate (%v) names neither a server ID nor a member's host: check whose it is. "+
+		"See docs/reference/tls.md#switch-to-host-certificates", certificate.Subject)
 }
 
 var serverNames = regexp.MustCompile(`^server-\d+\.pontoon$`)

@@ -54,15 +54,9 @@ var optionKinds = []struct {
 // foreignOptions are flags of go, the linker, cargo and tests, and the requests for help.
 var foreignOptions = []string{"mod", "modfile", "overlay", "ldflags", "lunwind", "features", "record", "compare", "h", "help"}
 
-// removedOptions are flags of old releases that the upgrade steps name.
-var removedOptions = []string{"found", "join"}
-
 // unknownOptions returns a function that lists the options in a page that the files do not define.
 func unknownOptions(files map[string]string) func(page string) []string {
 	defined := map[string]bool{}
-	for _, name := range removedOptions {
-		defined["flag "+name] = true
-	}
 	for path, text := range files {
 		for _, kind := range optionKinds {
 			if kind.paths.MatchString(path) && !strings.HasSuffix(path, "_test.go") {

@@ -59,7 +59,7 @@ func (d Dir) HasLog() (bool, error) {
 		return false, fmt.Errorf("%s has the file %s, so it is a part of a data directory: give the directory that contains log and snapshots", d, name)
 	}
 	if id, _ := d.ID(); id != 0 {
-		return false, fmt.Errorf("%w. Only if no server has ever run here, and your own program wrote that file, rename it", d.lostLog(d.IDFile()))
+		return false, d.lostLog(d.IDFile())
 	}
 	if name := find(snapshots, "*.snapshot", "*.part"); name != "" {
 		return false, d.lostLog(filepath.Join(d.Snapshots(), name))
@@ -68,9 +68,8 @@ func (d Dir) HasLog() (bool, error) {
 }
 
 func (d Dir) lostLog(witness string) error {
-	return fmt.Errorf("%s is missing, but %s shows that a server has run here. Nothing was changed. Keep this directory: it may hold "+
-		"the last copy of some data. Mount or put back the log as this server last wrote it. If the other servers have a leader, "+
-		"you can instead move the files aside and replace this server, as after a lost disk", filepath.Join(d.Log(), "manifest"), witness)
+	return fmt.Errorf("%s is missing, but %s shows that a server has run here. Keep this directory: it may hold "+
+		"the last copy of some data. See docs/reference/disk-faults.md#corrupt-or-missing-files", filepath.Join(d.Log(), "manifest"), witness)
 }
 
 // names lists a directory. One that does not exist is empty, unless it is a link to a missing target.

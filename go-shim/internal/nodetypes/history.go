@@ -27,13 +27,12 @@ func (h History) EndsAtRecovery() bool { return h.Recovered.Index > 0 && h.Last 
 func (h History) RecoveryNote() string {
 	switch {
 	case h.EndsAtRecovery() && len(h.Servers) > 1:
-		return fmt.Sprintf("It was recovered at %v and has no later write. docs/recover.md says with which "+
-			"directories it can be compared.", h.Recovered)
+		return fmt.Sprintf("It was recovered at %v and has no later write. See docs/recover.md#compare-directories.", h.Recovered)
 	case h.EndsAtRecovery():
-		return fmt.Sprintf("It was restored or recovered at %v and has no later write. That entry belongs to the cluster "+
+		return fmt.Sprintf("It was imported, restored or recovered at %v and has no later write. That entry belongs to the cluster "+
 			"that it came from, which this server cannot name.", h.Recovered)
 	case h.Recovered.Index > 0:
-		return fmt.Sprintf("It was restored or recovered at %v and has later writes, so compare it only with its own cluster.", h.Recovered)
+		return fmt.Sprintf("It was imported, restored or recovered at %v and has later writes, so compare it only with its own cluster.", h.Recovered)
 	default:
 		return ""
 	}

@@ -7,6 +7,9 @@ import "errors"
 // ErrRemovedID is part of the error with which a leader rejects the ID of a removed server.
 var ErrRemovedID = errors.New("was removed, and its ID cannot be used again")
 
+// ErrWasRemoved is part of the health of a server that has applied its own removal.
+var ErrWasRemoved = errors.New("was removed from the cluster")
+
 // StorageInfo describes the storage of a stopped server.
 type StorageInfo struct {
 	// IsEmpty is true if the server was not bootstrapped and no leader has contacted it.

@@ -116,11 +116,8 @@ impl fmt::Display for Error {
             ),
             Error::Damaged { file, offset, what } => write!(
                 f,
-                "{file} is corrupt at byte {offset}: {what}. Nothing was changed. Keep this directory: it may hold the \
-                 last copy of some data. Put back the files as this server last wrote them. If the other servers have \
-                 a leader, you can instead move the files aside and replace this server, as after a lost disk. Do not \
-                 remove single files or put back older copies: the server would forget its votes and acknowledged \
-                 entries"
+                "{file} is corrupt at byte {offset}: {what}. Keep this directory as it is: it may hold the last \
+                 copy of some data. See docs/reference/disk-faults.md#corrupt-or-missing-files"
             ),
             Error::Version { found, known } => write!(
                 f,

@@ -3,6 +3,7 @@ package model
 import (
 	"context"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -86,6 +87,9 @@ func (w *world) checkComplaint(s *server) {
 	}
 }
 
+// pointsToRecovery matches the sections of the manual whose steps end in a recovery.
+var pointsToRecovery = regexp.MustCompile(`docs/recover\.md#(no-leader|a-new-cluster-waits)`)
+
 // checkDeadEnds checks the two states in which every server runs and the operator still has to act.
 func (w *world) checkDeadEnds() {
 	for _, c := range w.clusters {
@@ -98,7 +102,7 @@ func (w *world) checkDeadEnds() {
 				if canServe(health) {
 					return w.identify(s) == c
 				}
-				return strings.Contains(strings.ToLower(health.Error()), "recover")
+				return pointsToRecovery.MatchString(health.Error())
 			})
 		}
 		hasData := slices.ContainsFunc(w.running(), func(s *server) bool { return s.dir.cluster == c && slices.Contains(voters(c.members), s.id) })
