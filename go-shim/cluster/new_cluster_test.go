@@ -77,7 +77,7 @@ func TestRestoreOnEveryServerStartsNoCluster(t *testing.T) {
 				s.expectHeld(host, address(next(host))+" waits too")
 				s.is(s.servers[host].ForceInit(s.ctx()), cluster.ErrInitialized, "waits too")
 				_, err := s.servers[host].TakeSnapshot(s.ctx())
-				s.is(err, raft.ErrNoLeader, "keep only one")
+				s.is(err, raft.ErrNoLeader, "waits too")
 			}
 			s.crash("bc")
 			s.wipe("bc")
