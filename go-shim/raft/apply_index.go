@@ -12,8 +12,8 @@ import (
 // state at that index would have the entry applied twice. So the node remembers each index that it has reported during
 // a call, and Node.Snapshot rejects it.
 //
-// That also rejects a program which has its index from Entry.Index, and asks for the state for another reason. So after a
-// rejection, only an index that is uncertain already is reported during a call, and that program's next snapshot succeeds.
+// That also rejects a program which has its index from Entry.Index, and asks for the state for another reason. The node
+// cannot tell the two apart, and must not report an older index instead, because clients wait for it on other servers.
 
 // uncertainIndexesMax bounds the memory of a node that is often asked for its state, and takes no snapshot.
 const uncertainIndexesMax = 4096
@@ -26,7 +26,6 @@ type fsmProgress struct {
 
 	uncertain      []uint64 // in ascending order, the indexes that were reported during a later call
 	forgottenUntil uint64   // the indexes up to here may have been reported in that way too
-	hasRejected    bool     // since the latest snapshot
 	hasWarned      bool
 }
 
@@ -45,11 +44,8 @@ func (n *Node) deliveredIndex() uint64 {
 func (r *replica) reportedState() State {
 	p, state := &r.applier.fsm, r.publicState()
 	isInCall, last := p.given.Load() > state.AppliedIndex, len(p.uncertain)-1
-	switch {
-	case !isInCall || r.snapshots.files != nil:
-	case p.hasRejected:
-		state.AppliedIndex = p.uncertain[last]
-	case last < 0 || p.uncertain[last] < state.AppliedIndex:
+	isNew := last < 0 || p.uncertain[last] < state.AppliedIndex
+	if isInCall && isNew && r.snapshots.files == nil {
 		if len(p.uncertain) == uncertainIndexesMax {
 			p.forgottenUntil, p.uncertain = p.uncertain[0], p.uncertain[1:]
 		}
@@ -66,10 +62,8 @@ func (r *replica) checkSnapshotIndex(index uint64) error {
 	case index <= state.SnapshotIndex, index > max(state.AppliedIndex, p.given.Load()):
 		return r.outOfRange(index)
 	case !wasReported && index > p.forgottenUntil:
-		p.hasRejected = false
 		return nil
 	}
-	p.hasRejected = true
 	err := fmt.Errorf("%w: State or Stats reported index %d while the FSM was applying a later entry, which the snapshot may contain: "+
 		"call Snapshot at the end of Apply, with Entry.Index", ErrOutOfRange, index)
 	if !p.hasWarned { // programs expect an ErrOutOfRange now and then, and ignore it

@@ -203,38 +203,6 @@ func TestIndexStaysRejectedAfterManyLaterReports(t *testing.T) {
 	})
 }
 
-// The FSM asks for the state in each call, as to learn the size of the log, and snapshots the state from before the call.
-func TestProgramWithItsOwnIndexGetsItsNextSnapshotAccepted(t *testing.T) {
-	var running atomic.Pointer[raft.Node]
-	var rejections, accepted int
-	var reported, previous uint64
-	counter := &lockedCounter{}
-	counter.inApply = func(entry raft.Entry) {
-		defer func() { previous = entry.Index }()
-		node := running.Load()
-		if node == nil || previous == 0 {
-			return
-		}
-		state := node.State()
-		if state.AppliedIndex < reported {
-			t.Errorf("the applied index falls from %d to %d", reported, state.AppliedIndex)
-		}
-		reported = state.AppliedIndex
-		if previous < state.SnapshotIndex+10 {
-			return
-		}
-		if err := node.Snapshot(previous, []byte(strconv.Itoa(counter.count-1))); err != nil {
-			rejections++
-		} else {
-			accepted++
-		}
-	}
-	runCounter(t, counter, func(_ *rafttest.Cluster, node *raft.Node) { running.Store(node) })
-	if accepted < countedCommands/12 || rejections > accepted+1 {
-		t.Errorf("%d snapshots are accepted, and %d rejected", accepted, rejections)
-	}
-}
-
 func TestReportedIndexStaysRejectedWhileItDoesNotAdvance(t *testing.T) {
 	eachCounter(t, func(t *testing.T, counter *lockedCounter, fsm raft.FSM) {
 		runCounter(t, fsm, func(c *rafttest.Cluster, node *raft.Node) {
@@ -248,35 +216,19 @@ func TestReportedIndexStaysRejectedWhileItDoesNotAdvance(t *testing.T) {
 	})
 }
 
-// Another goroutine sees each index while the FSM is idle, and again during the next call.
-func TestTimerWithItsOwnIndexSucceedsBesideAPoller(t *testing.T) {
-	rafttest.Run(t, 1, func(c *rafttest.Cluster) {
-		counter := &lockedCounter{before: 2 * time.Millisecond}
-		c.New = func(config raft.Config) (*raft.Node, error) {
-			return raft.New(config, counter, c.Stores[1], c.Network.Endpoint(1))
+// A client can take that index as the position of its write, and wait for it on another server.
+func TestAppliedIndexKeepsUpAfterARejectedSnapshot(t *testing.T) {
+	counter := &lockedCounter{before: 10 * time.Millisecond}
+	runCounter(t, counter, func(c *rafttest.Cluster, node *raft.Node) {
+		time.Sleep(midBurst)
+		if err := node.Snapshot(counter.read(func() uint64 { return node.State().AppliedIndex })); !errors.Is(err, raft.ErrOutOfRange) {
+			c.Fatalf("Snapshot returns %v", err)
 		}
-		c.StartAll()
-		node := c.Leader()
-		wait := concurrently(2, func(i int) error {
-			for range 200 {
-				time.Sleep(time.Millisecond)
-				if i == 0 {
-					node.State()
-				} else if _, err := node.Propose(c.Context(), nil); err != nil {
-					return err
-				}
+		for range 10 {
+			time.Sleep(13 * time.Millisecond)
+			if own, _ := counter.read(func() uint64 { return counter.index }); node.State().AppliedIndex+1 < own {
+				c.Fatalf("the FSM is at index %d, and the state reports %d", own, node.State().AppliedIndex)
 			}
-			return nil
-		})
-		var errs []error
-		for range 2 {
-			time.Sleep(20 * time.Millisecond)
-			index, state := counter.read(func() uint64 { return counter.index })
-			time.Sleep(10 * time.Millisecond)
-			errs = append(errs, node.Snapshot(index, state))
-		}
-		if failure := errors.Join(wait()...); failure != nil || errs[0] == nil || errs[1] != nil {
-			c.Errorf("the snapshots return %v, and the writes %v", errs, failure)
 		}
 	})
 }
