@@ -2,6 +2,7 @@ package raft_test
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -105,6 +106,28 @@ func holdOneWrite(c *rafttest.Cluster, leader *raft.Node) <-chan error {
 		c.Fatal("the write is not held")
 	}
 	return result
+}
+
+func TestStartDoesNotOvertakeAHeldWrite(t *testing.T) {
+	runPool(t, true, func(c *rafttest.Cluster, leader *raft.Node) {
+		result, last := holdOneWrite(c, leader), leader.State().LastIndex
+		index, _, err := leader.Start(nil)
+		if err = errors.Join(err, <-result); err != nil || index != last+2 {
+			c.Errorf("after index %d and a held write, Start has index %d: %v", last, index, err)
+		}
+	})
+}
+
+// The leader's disk is slow, but not slow enough for a handover. The followers alone decide how long a call takes.
+func TestWritesThatOutrunTheLeadersDiskAreNotHeld(t *testing.T) {
+	runPool(t, false, func(c *rafttest.Cluster, leader *raft.Node) {
+		c.Stores[leader.State().ID].SetDelay(5 * poolSync / 2)
+		timeCallers(c, 1, 3, pausesUpTo(1), proposeOn(c, leader))
+		syncs := timeCallers(c, 8, 200, pausesUpTo(poolSync), proposeOn(c, leader))
+		if longest := slices.Max(syncs); longest > 2.15 {
+			c.Errorf("a write waits for %.2f of the followers' syncs", longest)
+		}
+	})
 }
 
 func TestWritesBetweenReadsAreNotHeld(t *testing.T) {
