@@ -137,10 +137,16 @@ func (r *replica) fasterVoters() []uint64 {
 	// An offer in this term has failed, and the type offers limits the further attempts.
 	hasHandedOver := s.offeredAt > 0 && s.offeredTerm != r.state.Term
 	isPaused := hasHandedOver && r.timer.elapsed-s.offeredAt < slowHandoverPause
-	if isPaused || s.verdict.term != r.state.Term || r.timer.elapsed > s.verdict.validUntil {
+	if isPaused || r.isTransferring() || s.verdict.term != r.state.Term || r.timer.elapsed > s.verdict.validUntil {
 		return nil
 	}
 	return slices.Collect(maps.Keys(s.verdict.fastVoters))
+}
+
+// isHandingOver reports whether a transfer to one of the fasterVoters is in progress.
+func (r *replica) isHandingOver() bool {
+	s := &r.slowLeader
+	return r.isTransferring() && s.offeredTerm == r.state.Term && r.timer.elapsed < s.offeredAt+r.electionTimeout
 }
 
 // noteSlowHandover follows the start of a transfer to one of the fasterVoters.

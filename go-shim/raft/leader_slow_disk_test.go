@@ -231,6 +231,19 @@ func TestSlownessThatFollowsTheLeaderMovesItOnceInTenMinutes(t *testing.T) {
 }
 
 // The target has the whole log before a majority does, so the leader steps down with entries that are not committed.
+func TestTransferAroundAHandoverSucceedsOnlyForItsTarget(t *testing.T) {
+	for delay := 2900 * time.Millisecond; delay < 3300*time.Millisecond; delay += 10 * time.Millisecond {
+		runHandover(t, handoverCell{syncs: syncsOf(40, 4, 4, 4, 200), callers: 2}, func(c *handoverRun) {
+			time.Sleep(delay)
+			err := c.Nodes[1].TransferLeadership(c.Context(), 5)
+			time.Sleep(time.Second)
+			if leader := c.Leader().State().ID; err == nil && leader != 5 {
+				c.Errorf("after %v, a transfer to server 5 succeeds, and server %d leads", delay, leader)
+			}
+		})
+	}
+}
+
 func TestTransferLeavesNoOutcomeUnknown(t *testing.T) {
 	cell := handoverCell{syncs: syncsOf(8, 0, 8, 8, 8), callers: 16, pause: 10 * time.Millisecond}
 	runHandover(t, cell, func(c *handoverRun) {

@@ -43,6 +43,9 @@ func (n *Node) transferTo(ctx context.Context, to uint64) error {
 	var term uint64
 	err := n.act(ctx, func(r *replica) error {
 		term = r.publicState().Term
+		if r.isHandingOver() && !r.proposals.isDraining { // either target could win, which only Shutdown does not mind
+			return fmt.Errorf("%w: this leader's disk is slow, and it is already transferring leadership", ErrNotTransferred)
+		}
 		return r.startTransfer(to)
 	})
 	if err != nil {
@@ -65,6 +68,8 @@ func (n *Node) isOtherVoter(id uint64) bool {
 	member, isMember := n.replica.member(id)
 	return isMember && !member.Learner && id != n.replica.state.ID
 }
+
+func (r *replica) isTransferring() bool { return r.timer.elapsed < r.proposals.transferEndsAt }
 
 func (r *replica) startTransfer(to uint64) error {
 	if to == r.state.ID && r.state.Role == core.Leader { // the core would cancel another caller's transfer

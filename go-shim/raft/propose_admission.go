@@ -116,7 +116,7 @@ func (r *replica) mustWait(a arrival) bool {
 	if !r.isService || r.state.Role != core.Leader || a.commands == 0 {
 		return false
 	}
-	if r.timer.elapsed < r.proposals.transferEndsAt {
+	if r.isTransferring() {
 		return false // the core rejects the commands, so that the target can catch up
 	}
 	return !r.proposals.gate.Passes(a.lane, a.bytes, r.logAhead())
