@@ -112,6 +112,11 @@ func mayWrite(args [][]byte) bool {
 	return cmd.has(writes) || slices.Contains([]string{"eval", "evalsha", "watch"}, cmd.name)
 }
 
+// isInTransaction reports whether a stopped connection must stay. Its client may never end a WATCH, so that counts only for a while.
+func (c *connection) isInTransaction() bool {
+	return c.tx != nil || (len(c.watch.keys) > 0 && time.Since(c.stop.at) < timeout)
+}
+
 // readUntilOutdated reads the input of a stopped connection. It returns io.EOF once the advice is out of date.
 func (c *connection) readUntilOutdated(b []byte) (int, error) {
 	ctx, cancel := context.WithCancel(context.Background())

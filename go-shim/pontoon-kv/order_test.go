@@ -254,6 +254,28 @@ func TestConnectionThatWatchesKeysIsNeitherRedirectedNorEnded(t *testing.T) {
 	})
 }
 
+// A client that repeats its transaction from the start never reaches EXEC, because its WATCH is rejected.
+func TestStoppedConnectionThatKeepsItsWatchEndsAtLast(t *testing.T) {
+	simulate(t, 0, func(c simulated) {
+		former := c.Leader()
+		client := c.pipelineClient(former)
+		client.lastReply("WATCH k")
+		c.makeLeader(c.someFollower())
+		client.lastReply("SET j 1")
+		began := time.Now()
+		c.makeLeader(former)
+		for !client.isEnded() {
+			if got := client.lastReply("WATCH k"); !strings.HasPrefix(got, "-MOVED") || time.Since(began) > timeout+time.Second {
+				c.Fatalf("after %v, WATCH gets %q", time.Since(began), got)
+			}
+			time.Sleep(time.Second)
+		}
+		if took := time.Since(began); took < timeout {
+			c.Errorf("the connection has lost its WATCH after %v", took)
+		}
+	})
+}
+
 // A leader's advice is out of date at once, and with TLS or a slow client no read fills the buffer.
 func TestLeaderEndsAStoppedConnectionOnlyAfterAPause(t *testing.T) {
 	const gap = stopGrace / 2
