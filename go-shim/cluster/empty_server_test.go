@@ -32,7 +32,7 @@ func (s *site) expectWaiting(host, member string) {
 // expectAdvice checks that a message and its section name the volume before a step that cannot be undone.
 func (s *site) expectAdvice(message, lastResort string) {
 	s.Helper()
-	if before, _, _ := strings.Cut(message, "run init"); !strings.Contains(before, "volume is mounted") {
+	if before, _, _ := strings.Cut(message, "Only "); !strings.Contains(before, "volume is mounted") {
 		s.Fatalf("want the volume first: %s", message)
 	}
 	manual.Expect(s, message, "mount", "for good", lastResort)

@@ -95,7 +95,7 @@ func TestRemovalThatAWaitingServerNamesCanBeRepeated(t *testing.T) {
 		s.wipe("c")
 		s.start("c")
 		s.expectWaiting("c", address("c"))
-		named := regexp.MustCompile(`server (\d+) is the member`).FindStringSubmatch(s.servers["c"].Health().Error())[1]
+		named := regexp.MustCompile(`RAFT REMOVE (\d+)`).FindStringSubmatch(s.servers["c"].Health().Error())[1]
 		for _, caller := range hosts("babc") {
 			s.must(s.servers[caller].Remove(s.ctx(), named))
 			s.settle("abc")

@@ -181,9 +181,10 @@ func TestClusterWithoutAnIDTakesNoWriteUntilItsMissingMemberIsRemoved(t *testing
 	if replies, err := s.execute(parseLines("GET counter")); err != nil || string(replies[0].data) != "42" {
 		t.Errorf("a read returned %v, %v", replies, err)
 	}
-	if got := health(); got.Code != http.StatusServiceUnavailable || !strings.Contains(got.Body.String(), "RAFT REMOVE") {
+	if got := health(); got.Code != http.StatusServiceUnavailable || !strings.Contains(got.Body.String(), "RAFT MEMBERS") {
 		t.Errorf("/health is %d %s", got.Code, got.Body)
 	}
+	manual.Expect(t, health().Body, "takes no writes until it has an ID", "Remove one only if it is lost for good")
 
 	c.must(s.change(t.Context(), parseLines("REMOVE " + c.storedAddress(dirs[2]))[0]))
 	c.until("/health passes", func() bool { return health().Code == http.StatusOK })

@@ -37,8 +37,8 @@ func TestEmptyDirectoryWaitsForOneCommandAndJoinsUnderANewID(t *testing.T) {
 	c.must(os.RemoveAll(lost.folder))
 	status := free(t)
 	c.start(lost, "-status", status)
-	advice := regexp.MustCompile(fmt.Sprintf("server %d is the member.*volume is mounted", before))
-	c.until("/health and the log name the member and the volume", func() bool {
+	advice := regexp.MustCompile(fmt.Sprint("volume is mounted.*RAFT REMOVE ", before))
+	c.until("/health and the log name the volume and the command", func() bool {
 		return advice.MatchString(get(status, "/health")) && advice.MatchString(c.output(lost))
 	})
 	for range 2 { // the second command must not remove the replacement
@@ -79,7 +79,7 @@ func TestRescueSavesTheOnlyCopyWhereABackupFails(t *testing.T) {
 	c.expect(p, "SET paid yes", "+OK")
 	c.must(os.RemoveAll(p.folder))
 	c.until("the loss is logged", func() bool { return strings.Contains(c.output(p), "files have vanished") })
-	if output, err := run(os.Args[0], nil, "backup", p.clients, path); err == nil || !strings.Contains(output, "pontoon-kv rescue") {
+	if output, err := run(os.Args[0], nil, "backup", p.clients, path); err == nil || !strings.Contains(output, "or rescue this one") {
 		t.Fatalf("backup: %v\n%s", err, output)
 	}
 	index := "up to entry " + c.info(p)["applied_index"] + " of term "

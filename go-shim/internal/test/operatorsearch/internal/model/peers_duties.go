@@ -138,7 +138,7 @@ func (w *peersWorld) hasPlace(s *server, c *cluster, members []raft.Member) bool
 	health := s.health()
 	here := slices.DeleteFunc(slices.Clone(members), func(m raft.Member) bool { return w.hostAt(m.Address) != s.host })
 	isAwaited := func(m raft.Member) bool {
-		return m.ID != s.id && strings.Contains(fmt.Sprint(health), fmt.Sprintf("server %d is the member at", m.ID))
+		return m.ID != s.id && strings.Contains(fmt.Sprint(health), fmt.Sprint("RAFT REMOVE ", m.ID))
 	}
 	if slices.ContainsFunc(here, isAwaited) {
 		return true
