@@ -30,7 +30,7 @@ var producers = []producer{
 	{"README.md", "$ make test-2A", "Makefile", "test-2A"}, // no test compares its output with the page
 	{"docs/c.md", "$ target/three_nodes", "rust/ffi/tests/c_programs.rs", "the_three_node_example_restarts_from_disk"},
 	{"docs/labs.md", "$ labrun attach", "labtests/runner/attach_test.go", "TestAttachThenPlainGoTestThenDetach"},
-	{"README.md", "$ make compare", "labtests/runner/compare_test.go", "TestCompareHasRatiosForASlowRaft"}, // without its figures
+	{"docs/labs.md", "$ make compare", "labtests/runner/compare_test.go", "TestCompareHasRatiosForASlowRaft"}, // without its figures
 	{"docs/walkthrough.md", "$ ", "go-shim/pontoon-kv/operations_test.go", "TestOperationsGuide"},
 	{"docs/rust.md", "$ CLUSTER=", "rust/store/tests/kv.rs", "the_session_in_the_guide_is_real"},
 	{"docs/rust.md", "--example three_nodes", "rust/core/tests/example.rs", "three_nodes_prints_what_the_page_shows"},
