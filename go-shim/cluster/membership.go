@@ -239,7 +239,7 @@ func (s *Server) findLeader(own status, invited []status) (leader status, err er
 		return leader, nil
 	case !own.IsEmpty:
 		if empty := slices.DeleteFunc(invited, func(st status) bool { return !st.IsEmpty }); len(empty) > 0 {
-			return leader, fmt.Errorf("%s, and can join only when there is a leader: check its volume and its path"+seeNoLeader, describe(empty))
+			return leader, fmt.Errorf("%s, and can join only when there is a leader: check its volume and its path", describe(empty)) // the node names the section
 		}
 		return leader, nil
 	case slices.ContainsFunc(inCluster, func(st status) bool { return st.IsHeld }):

@@ -8,6 +8,10 @@
 //	for n in 1 2 3; do bolt -dir bolt-$n -raft localhost:700$n -http localhost:800$n -peers $peers & done
 //	sleep 1 && curl -X POST localhost:8001/cluster/init
 //	curl -X POST localhost:8003/visits
+//
+// After a lost disk, remove the member that the empty server's /health names:
+//
+//	curl -X POST 'localhost:8001/cluster/remove?address=ID'
 package main
 
 import (
