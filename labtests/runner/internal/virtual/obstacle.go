@@ -43,11 +43,18 @@ func obstacle(state string, output []byte) string {
 	return ""
 }
 
+// unreadSnapshot matches a warning of package lab. It matters most if the test passes, and its output is not shown.
+var unreadSnapshot = regexp.MustCompile(`\S+: the service takes snapshots only from applyCh.*`)
+
 // notes returns the distinct warnings in a process's raw output.
 func notes(output []byte) []string {
 	var all []string
 	for line := range bytes.Lines(output) {
 		_, text, found := bytes.Cut(line, []byte(protocol.Note))
+		if !found {
+			text = unreadSnapshot.Find(line)
+			found = text != nil
+		}
 		if note := string(bytes.TrimSpace(text)); found && !slices.Contains(all, note) {
 			all = append(all, note)
 		}

@@ -134,11 +134,12 @@ func TestSavedSnapshotIsDeliveredIfTheOwnRaftReadsIt(t *testing.T) {
 	for declaration, wantDelivery := range map[string]bool{
 		"func Make(persister *Persister) { persister.ReadSnapshot() }":   true,
 		"func (rf *Raft) applier() { rf.persister.ReadSnapshot() }":      true,
-		"func (h *harness) start() { h.persister.ReadSnapshot() }":       false,
+		"func (s store) snapshot() { s.persister.ReadSnapshot() }":       true,
 		"func (rf *Raft) readPersist() { rf.persister.ReadRaftState() }": false,
 	} {
 		tree := testlab.Service(t, 2024, "if m.SnapshotValid { _ = m.Snapshot }")
 		testlab.Put(t, filepath.Join(tree.Raft, "raft.go"), "package raft\n\n"+declaration+"\n")
+		testlab.Put(t, filepath.Join(tree.Raft, "size_test.go"), "package raft\n\nfunc size(p *Persister) int { return len(p.ReadSnapshot()) }\n")
 		o, err := Plan(tree, Raft{}, []string{"kvraft"}, false)
 		if err != nil {
 			t.Fatal(err)

@@ -19,7 +19,7 @@ type ownRaft struct {
 
 	declarations map[string]*ast.FuncDecl // of all its methods
 
-	readsSnapshot bool // Make or a method reads the persister's snapshot
+	readsSnapshot bool // the student's code reads the persister's snapshot
 }
 
 func readOwnRaft(tree *labtree.Tree) ownRaft {
@@ -28,7 +28,7 @@ func readOwnRaft(tree *labtree.Tree) ownRaft {
 		methods: map[string][]labtree.Variable{}, declarations: map[string]*ast.FuncDecl{},
 	}
 	structs := map[string]map[string]string{"ApplyMsg": own.fields, "Raft": own.state}
-	f := &sorter{Files: &rewrite.Files{Dir: tree.Raft, Name: tree.RaftPackage()}}
+	f := &sorter{Files: &rewrite.Files{Dir: tree.Raft, Name: tree.RaftPackage(), Harness: tree.RaftHarness}}
 	for _, l := range f.lenders(nil) { // a method of Raft may be in a harness file too
 		ast.Inspect(l.file, func(n ast.Node) bool {
 			switch n := n.(type) {
@@ -42,7 +42,7 @@ func readOwnRaft(tree *labtree.Tree) ownRaft {
 				if rewrite.ReceiverOf(n) == "Raft" {
 					own.declarations[n.Name.Name] = n
 				}
-				if rewrite.ReceiverOf(n) == "Raft" || n.Name.Name == "Make" {
+				if rewrite.ReceiverOf(n) == "Raft" || !f.IsHarness(l.set.File(n.Pos()).Name()) {
 					own.readsSnapshot = own.readsSnapshot || selects(n, readSnapshot)
 				}
 				if rewrite.ReceiverOf(n) == "Raft" && n.Type.Results == nil {
