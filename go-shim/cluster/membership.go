@@ -43,9 +43,13 @@ func (s *Server) Health() error {
 		return finding
 	case !isMember || s.awaitsVote(own) || own.Address == s.config.Address && s.config.ClientAddress != "":
 		waiting := fmt.Errorf("%w: %w", raft.ErrNotAdmitted, cmp.Or(finding, errJoining))
-		if errors.Is(health, raft.ErrStorage) || errors.Is(health, nodetypes.ErrWasRemoved) { // the advice to wait or to run init would be wrong
+		switch isEmpty := s.State().Term == 0; {
+		case errors.Is(health, raft.ErrStorage) && isEmpty:
+			return fmt.Errorf("%w: %w: it started empty, and its directory has changed since, as after a late mount: restart it"+seeMissingVolume,
+				raft.ErrNotAdmitted, raft.ErrStorage)
+		case errors.Is(health, raft.ErrStorage), errors.Is(health, nodetypes.ErrWasRemoved): // the advice to wait or to run init would be wrong
 			return fmt.Errorf("%w: %w", raft.ErrNotAdmitted, health)
-		} else if s.State().Term == 0 { // the node knows no more than that
+		case isEmpty: // the node knows no more than that
 			return withListenerError(waiting, &s.network)
 		}
 		return errors.Join(waiting, health)

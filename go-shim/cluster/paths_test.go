@@ -170,9 +170,9 @@ func TestServerRestartsOnAVolumeThatWasMountedLate(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		_, err := s.servers["a"].Rescue(s.ctx(), new(bytes.Buffer))
 		s.is(err, raft.ErrStorage, "no state")
-		s.is(s.servers["a"].Health(), raft.ErrStorage, "mounted over")
+		s.is(s.servers["a"].Health(), raft.ErrStorage, "late mount: restart it")
 		s.is(s.servers["a"].Init(s.ctx()), raft.ErrStorage, "late mount")
-		manual.Expect(s, s.servers["a"].Health(), "If the server had not joined, restart it")
+		manual.Expect(s, s.servers["a"].Health(), "reports `ErrStorage` until the restart")
 		for _, host := range hosts("abc") {
 			s.must(s.servers[host].Close())
 		}
