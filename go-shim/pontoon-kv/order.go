@@ -112,9 +112,15 @@ func mayWrite(args [][]byte) bool {
 	return cmd.has(writes) || slices.Contains([]string{"eval", "evalsha", "watch"}, cmd.name)
 }
 
-// isInTransaction reports whether a stopped connection must stay. Its client may never end a WATCH, so that counts only for a while.
-func (c *connection) isInTransaction() bool {
-	return c.tx != nil || (len(c.watch.keys) > 0 && time.Since(c.stop.at) < timeout)
+// readAndResume reads the input of a stopped connection that watches keys. After an end, its client would send EXEC without
+// the WATCH, and it may never end the WATCH itself. So the connection serves again after a while, and its EXEC fails.
+func (c *connection) readAndResume(b []byte) (int, error) {
+	n, err := c.socket.Read(b)
+	if time.Since(c.stop.at) >= timeout {
+		c.stop = nil
+		c.server.db.failWatch(&c.watch)
+	}
+	return n, err
 }
 
 // readUntilOutdated reads the input of a stopped connection. It returns io.EOF once the advice is out of date.

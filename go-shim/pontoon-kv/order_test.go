@@ -248,14 +248,14 @@ func TestConnectionThatWatchesKeysIsNeitherRedirectedNorEnded(t *testing.T) {
 		if got := stopped.lastReply("MULTI; SET k 1; EXEC"); got != "*-1" {
 			c.Errorf("EXEC got %q", got)
 		}
-		if !stopped.isEnded() {
-			c.Error("the connection outlives its transaction")
+		if got := stopped.lastReply("INCR k"); got != ":101" {
+			c.Errorf("after the transaction, INCR got %q", got)
 		}
 	})
 }
 
 // A client that repeats its transaction from the start never reaches EXEC, because its WATCH is rejected.
-func TestStoppedConnectionThatKeepsItsWatchEndsAtLast(t *testing.T) {
+func TestStoppedConnectionThatKeepsItsWatchResumesWithAFailedTransaction(t *testing.T) {
 	simulate(t, 0, func(c simulated) {
 		former := c.Leader()
 		client := c.pipelineClient(former)
@@ -264,14 +264,20 @@ func TestStoppedConnectionThatKeepsItsWatchEndsAtLast(t *testing.T) {
 		client.lastReply("SET j 1")
 		began := time.Now()
 		c.makeLeader(former)
-		for !client.isEnded() {
-			if got := client.lastReply("WATCH k"); !strings.HasPrefix(got, "-MOVED") || time.Since(began) > timeout+time.Second {
+		for got := client.lastReply("WATCH k"); got != "+OK"; got = client.lastReply("WATCH k") {
+			if !strings.HasPrefix(got, "-MOVED") || time.Since(began) > timeout {
 				c.Fatalf("after %v, WATCH gets %q", time.Since(began), got)
 			}
 			time.Sleep(time.Second)
 		}
 		if took := time.Since(began); took < timeout {
-			c.Errorf("the connection has lost its WATCH after %v", took)
+			c.Errorf("a command has overtaken the rejected one after %v", took)
+		}
+		if got := client.lastReply("MULTI; SET k 1; EXEC"); got != "*-1" {
+			c.Errorf("EXEC got %q", got)
+		}
+		if got := client.lastReply("WATCH k; MULTI; SET k 2; EXEC"); got != "*1" {
+			c.Errorf("the next EXEC got %q", got)
 		}
 	})
 }

@@ -29,6 +29,13 @@ func (d *database) watch(w *watch, keys [][]byte) {
 	}
 }
 
+// failWatch has the effect of a change of a watched key.
+func (d *database) failWatch(w *watch) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	w.isDirty = true
+}
+
 // addWatch leaves the key's expiry to the caller, which holds the lock.
 func (d *database) addWatch(w *watch, key []byte) (isNew bool) {
 	watches := d.watches[string(key)]
