@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/pause"
+	"pontoon.dev/go-shim/internal/storageinfo"
 )
 
 // On a storage.Group, entries leave memory once they are committed and durable. The loader reads them
@@ -89,9 +91,7 @@ func (r *replica) failLoad(load core.Load, cause error) {
 	if r.err != nil || cause == nil && index <= r.state.SnapshotIndex {
 		return
 	}
-	if cause == nil {
-		cause = errors.New("the storage does not have it")
-	}
+	cause = cmp.Or(storageinfo.WithoutAdvice(cause), errors.New("the storage does not have it"))
 	isNew := l.failure == nil || l.failedIndex != index
 	if isNew && !r.disk.isTruncated {
 		r.logLater(slog.LevelError, "raft: reading the log failed: check the disk", "index", index, "error", cause)
