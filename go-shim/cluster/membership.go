@@ -190,7 +190,8 @@ func findOtherClusters(own uint64, peers []status) error {
 		return nil
 	}
 	return fmt.Errorf("%w: this server is the only member of cluster %016x, but %s: "+
-		"keep the files of both clusters, because each may have writes that the other lacks"+seeTwoClusters, raft.ErrForeignCluster, own, describe(foreign))
+		"keep the files of both clusters, because each may have writes that the other lacks"+seeTwoClusters,
+		raft.ErrForeignCluster, own, describe(foreign))
 }
 
 // absentServers returns the addresses that this server is responsible for inviting.
@@ -243,7 +244,8 @@ func (s *Server) findLeader(own status, invited []status) (leader status, err er
 		return leader, nil
 	case !own.IsEmpty:
 		if empty := slices.DeleteFunc(invited, func(st status) bool { return !st.IsEmpty }); len(empty) > 0 {
-			return leader, fmt.Errorf("%s, and can join only when there is a leader: check its volume and its path", describe(empty)) // the node names the section
+			// Health adds the node's error, which names the section.
+			return leader, fmt.Errorf("%s, and can join only when there is a leader: check its volume and its path", describe(empty))
 		}
 		return leader, nil
 	case slices.ContainsFunc(inCluster, func(st status) bool { return st.IsHeld }):

@@ -162,7 +162,8 @@ func (r Raft) adapterOf(s shape, tree *labtree.Tree, wishes []wish) (string, err
 		s.SnapshotFirst = true
 	}
 	if s.SnapshotFirst && r.plugin != "" {
-		return "", fmt.Errorf("-keep: the service expects its saved snapshot on applyCh after a restart, which %s does not deliver: read it with persister.ReadSnapshot, as the lab asks", r.Label())
+		return "", fmt.Errorf("-keep: the service expects its saved snapshot on applyCh after a restart, which %s does not deliver: "+
+			"read it with persister.ReadSnapshot, as the lab asks", r.Label())
 	}
 	return execute("adapter.go.tmpl", s)
 }
