@@ -39,10 +39,15 @@ func TestPontoonProbe(t *testing.T) {
 		want.WriteString(value)
 		last = now
 	}
-	r := probeResult{"timed_out": len(latencies) < commands, "state_bytes": cfg.LogSize()}
+	r := probeResult{"timed_out": len(latencies) < commands}
 	r.measured(before, takeProbeSample(int64(cfg.net.GetTotalCount())), len(latencies), latencies)
 	if got := clerk.Get("x"); got != want.String() {
 		r.fault("the value has %d bytes and is not the %d that were appended", len(got), want.Len())
 	}
+	// A follower stores the last commands before it learns of their commit, and takes its snapshot only then.
+	for began := time.Now(); state > 0 && cfg.LogSize() >= state && time.Since(began) < time.Second; {
+		time.Sleep(time.Millisecond)
+	}
+	r["state_bytes"] = cfg.LogSize()
 	r.print(t)
 }
